@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/manual"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
@@ -173,7 +173,7 @@ func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 	script += here(after)
 
 	installMakefile(t, dir)
-	ctx, cancel := context.WithTimeout(context.Background(), process.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-c", script)
 	cmd.Dir = dir
@@ -209,8 +209,7 @@ func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 			assert.NoError(t, check())
 			continue
 		}
-		require.EventuallyWithT(t, func(c *assert.CollectT) { assert.NoError(c, check()) },
-			process.Patience, 20*time.Millisecond)
+		testtime.UntilNoError(t, "the output of the page", check)
 	}
 }
 

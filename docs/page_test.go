@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/manual"
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // reader follows a page whose steps happen on several machines, so that one script cannot run it.
@@ -75,12 +75,7 @@ func (r *reader) await(text string) {
 	r.t.Helper()
 	step := r.take("sh", text, true)
 	require.Len(r.t, step, 2, "the page shows no output")
-	ctx := process.Within(r.t, process.Patience)
-	for {
-		err := step[1].Check(r.sh("{\n" + step[0].Text + "} || sleep 0.2; sleep 0.1"))
-		if err == nil {
-			return
-		}
-		require.NoError(r.t, ctx.Err(), err.Error())
-	}
+	testtime.UntilNoError(r.t, "the output of the page", func() error {
+		return step[1].Check(r.sh("{\n" + step[0].Text + "} || true"))
+	})
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // machines plays each machine by a folder. test/e2e/dist/guides.sh uses the package and systemd.
@@ -56,7 +57,7 @@ func shellIn(t *testing.T, dir string) func(script string) string {
 	require.NoError(t, os.Symlink(process.Binary, filepath.Join(dir, "cairn")))
 	return func(script string) string {
 		t.Helper()
-		ctx := process.Within(t, process.Patience)
+		ctx := testtime.Context(t)
 		cmd := exec.CommandContext(ctx, "bash", "-c", machines+script)
 		cmd.Dir, cmd.Env = dir, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "UNITS=" + units}
 		cmd.Env = append(cmd.Env, "ETCDCTL_DIAL_TIMEOUT=20s", "ETCDCTL_COMMAND_TIMEOUT=20s")
@@ -186,7 +187,7 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 // servedCertificate uses a new connection. It returns nil if the server refuses it.
 func servedCertificate(url string, c *tls.Config) []byte {
 	transport := &http.Transport{TLSClientConfig: c, DisableKeepAlives: true}
-	client := http.Client{Transport: transport, Timeout: process.Patience}
+	client := http.Client{Transport: transport, Timeout: testtime.Patience}
 	resp, err := client.Get(url + "/version")
 	if err != nil {
 		return nil
@@ -202,7 +203,7 @@ func writeUntil(ctx context.Context, url string, config *tls.Config, calls *atom
 		return err
 	}
 	defer func() { _ = c.Close() }()
-	patient, cancel := context.WithTimeout(context.Background(), process.Patience)
+	patient, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	for ; ctx.Err() == nil; calls.Add(1) {
 		if _, e := c.Put(patient, "app/load", "v"); e != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/test/manual"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var programs string // the folder with the built programs
@@ -43,9 +44,6 @@ func TestMain(m *testing.M) {
 	os.RemoveAll(dir)
 	os.Exit(code)
 }
-
-// patience is longer than the leases of the programs, which last 10 s.
-const patience = time.Minute
 
 // process is a running example.
 type process struct {
@@ -77,7 +75,7 @@ func run(t *testing.T, s *cairntest.Server, name string, args ...string) *proces
 func (p *process) prints(text string) string {
 	p.t.Helper()
 	var seen []string
-	deadline := time.After(patience)
+	deadline := time.After(testtime.Patience)
 	for {
 		select {
 		case line, ok := <-p.lines:
@@ -183,7 +181,8 @@ func TestDraining(t *testing.T) {
 	do := func(b manual.Block) {
 		words := strings.Fields(strings.ReplaceAll(b.Text, "127.0.0.1:9001", first))
 		p := etcdctl.Program{Args: append(words[1:], "--endpoints", s.Endpoint()),
-			Environ: []string{"ETCDCTL_COMMAND_TIMEOUT=" + patience.String()}, Stdout: t.Output()}
+			Environ: []string{"ETCDCTL_COMMAND_TIMEOUT=" + testtime.Patience.String()},
+			Stdout:  t.Output()}
 		require.Zero(t, p.Run())
 	}
 	run(t, s, "balancing", first).prints("serving")
@@ -194,7 +193,8 @@ func TestDraining(t *testing.T) {
 
 	do(blocks[0])
 	for calls, inARow := 0, 0; inARow < 4; calls++ { // two servers would take turns
-		require.Less(t, calls, int(patience.Seconds()), "the drained server still gets calls")
+		require.Less(t, calls, int(testtime.Patience.Seconds()),
+			"the drained server still gets calls")
 		if inARow++; !strings.Contains(caller.prints("answer of"), second) {
 			inARow = 0
 		}
@@ -237,10 +237,10 @@ func TestLock(t *testing.T) {
 	b.prints("b waits")
 	a.kill()
 	b.prints("b has the lock")
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the report of b", func() bool {
 		text, err := s.Client().GetValue(t.Context(), "report")
 		return err == nil && strings.HasSuffix(text, "of b")
-	}, patience, 10*time.Millisecond)
+	})
 }
 
 func TestQueue(t *testing.T) {

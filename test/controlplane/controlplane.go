@@ -16,11 +16,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const kubeconfig = `{"apiVersion": "v1", "kind": "Config", "current-context": "c",
@@ -131,10 +131,10 @@ func (p *Plane) Call(method, path, body string) (string, error) {
 // Await waits for a condition. It gives up when a program has exited.
 func (p *Plane) Await(what string, done func() bool) {
 	p.t.Helper()
-	for ; !done(); time.Sleep(250 * time.Millisecond) {
-		require.NoError(p.t, p.ctx.Err(), what)
+	testtime.Until(p.t, what, func() bool {
 		require.False(p.t, p.t.Failed(), what)
-	}
+		return done()
+	})
 }
 
 // AwaitText waits until a path has a text.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Isolate gives this program its own network, mounts and processes.
@@ -80,23 +81,25 @@ func (c *Cluster) URLs() (all []string) {
 
 // Pick returns the leader or a follower. Afterwards, the leader is the first of Members.
 func (c *Cluster) Pick(ctx context.Context, leader bool) (*Member, error) {
-	for ; ctx.Err() == nil; time.Sleep(pollEvery) {
+	err := testtime.Poll(ctx, func() error {
 		i := slices.IndexFunc(c.Members, func(m *Member) bool {
 			_, metrics := m.Get("/metrics")
 			return strings.Contains(metrics, "\netcd_server_is_leader 1")
 		})
 		if i < 0 {
-			continue
+			return errors.New("faultlab: there is no leader")
 		}
-		if c.Members[0], c.Members[i] = c.Members[i], c.Members[0]; leader {
-			return c.Members[0], nil
-		}
-		return c.Members[1], nil
+		c.Members[0], c.Members[i] = c.Members[i], c.Members[0]
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	return nil, errors.New("faultlab: there is no leader")
+	if leader {
+		return c.Members[0], nil
+	}
+	return c.Members[1], nil
 }
-
-const pollEvery = 50 * time.Millisecond
 
 // Start starts a member that has ended.
 func (m *Member) Start() error { return m.Spawn() }
@@ -125,10 +128,10 @@ func (m *Member) Get(path string) (status int, body string) {
 
 // Await waits until a page has a status.
 func (m *Member) Await(ctx context.Context, path string, status int) error {
-	for ; ctx.Err() == nil; time.Sleep(pollEvery) {
+	return testtime.Poll(ctx, func() error {
 		if got, _ := m.Get(path); got == status {
 			return nil
 		}
-	}
-	return fmt.Errorf("faultlab: %s%s does not answer %d:\n%s", m.URL(), path, status, m.Log())
+		return fmt.Errorf("faultlab: %s%s does not answer %d:\n%s", m.URL(), path, status, m.Log())
+	})
 }

@@ -1,11 +1,13 @@
 package process
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
-	"time"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // ChangeSyncs applies an injection of strace to the syncs of child processes, until undo is called.
@@ -27,15 +29,23 @@ func ChangeSyncsOf(files []string, how string, pids ...int) (undo func(), err er
 	if err := strace.Exec(command...); err != nil {
 		return nil, err
 	}
-	for range 5000 {
+	ctx, giveUp := context.WithCancel(context.Background())
+	defer giveUp()
+	err = testtime.Poll(ctx, func() error {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pids[0])) // it may have ended
 		if !strings.Contains(string(status), "TracerPid:\t0\n") {
-			return strace.Kill, nil
+			return nil
 		}
-		time.Sleep(2 * time.Millisecond)
+		if !strace.Running() {
+			giveUp()
+		}
+		return errors.New("process: strace does not attach: " + strace.Printed())
+	})
+	if err != nil {
+		strace.Kill()
+		return nil, err
 	}
-	strace.Kill()
-	return nil, errors.New("process: strace does not attach: " + strace.Printed())
+	return strace.Kill, nil
 }
 
 // BurnCPU keeps a number of processes busy, until undo is called.

@@ -11,6 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Group has the members of a cluster.
@@ -67,7 +69,7 @@ func connect(
 	t testing.TB, from Place, ms []*Member, change ...func(*clientv3.Config),
 ) *clientv3.Client {
 	t.Helper()
-	cfg := clientv3.Config{TLS: ms[0].TLS, DialTimeout: Patience, Logger: zap.NewNop()}
+	cfg := clientv3.Config{TLS: ms[0].TLS, DialTimeout: testtime.Patience, Logger: zap.NewNop()}
 	for _, m := range ms {
 		cfg.Endpoints = append(cfg.Endpoints, m.URL())
 	}
@@ -85,17 +87,19 @@ func connect(
 // Leader waits until there is a leader, and returns it.
 func (g *Group) Leader() *Member {
 	g.T.Helper()
-	deadline := time.Now().Add(Patience)
-	for ; time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	var leader *Member
+	testtime.Until(g.T, "a leader", func() bool {
 		for _, m := range g.Members {
 			// A frozen member must not use up the patience. A slow one is asked again.
-			if s := g.status(m, time.Second); s != nil && s.Leader == s.Header.MemberId {
-				return m
+			s := g.status(m, time.Second)
+			if s != nil && s.Leader == s.Header.MemberId {
+				leader = m
+				return true
 			}
 		}
-	}
-	g.T.Fatal("there is no leader")
-	return nil
+		return false
+	})
+	return leader
 }
 
 // Followers returns all members except the leader.
@@ -112,7 +116,7 @@ func (g *Group) Others(than *Member) (out []*Member) {
 }
 
 // Status returns the status of a member, or nil if it does not answer.
-func (g *Group) Status(m *Member) *clientv3.StatusResponse { return g.status(m, Patience) }
+func (g *Group) Status(m *Member) *clientv3.StatusResponse { return g.status(m, testtime.Patience) }
 
 func (g *Group) status(m *Member, wait time.Duration) *clientv3.StatusResponse {
 	select {
@@ -153,10 +157,10 @@ func (g *Group) Agree() {
 		rev = first.Header.Revision
 		return true
 	}
-	require.Eventually(g.T, same, Patience, 50*time.Millisecond, "the members do not reach the same index")
+	testtime.Until(g.T, "the same index on all members", same)
 	hashes := map[uint32]string{}
 	for _, m := range g.Members {
-		h, err := m.Connect().HashKV(Within(g.T, Patience), m.URL(), rev)
+		h, err := m.Connect().HashKV(testtime.Context(g.T), m.URL(), rev)
 		require.NoError(g.T, err)
 		hashes[h.Hash] += fmt.Sprintf("%s at %d of %d, ", m.Name, h.HashRevision, h.Header.Revision)
 	}

@@ -17,6 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Place is a network other than the test's own, such as a network namespace: it calls f where
@@ -132,16 +134,14 @@ func (m *Member) Page(path string, wait time.Duration) (_ *http.Response, body s
 // Await waits until the member serves.
 func (m *Member) Await() {
 	m.T.Helper()
-	for deadline := time.Now().Add(Patience); ; time.Sleep(10 * time.Millisecond) {
-		resp, _, err := m.Page("/health", Patience)
+	testtime.UntilNoError(m.T, "member "+m.Name+" to serve", func() error {
+		resp, _, err := m.Page("/health", testtime.Patience)
 		if err == nil && resp.Header.Get("Retry-After") == "" { // else it has no leader yet
-			return
+			return nil
 		}
 		m.Alive()
-		if time.Now().After(deadline) {
-			m.T.Fatalf("member %s does not serve: %s", m.Name, m.Out)
-		}
-	}
+		return errors.Join(err, errors.New(m.Printed()))
+	})
 }
 
 // Start starts the process and waits until it serves.
@@ -188,7 +188,7 @@ func (m *Member) AwaitEnd() {
 	m.T.Helper()
 	select {
 	case <-m.Ended:
-	case <-time.After(Patience):
+	case <-time.After(testtime.Patience):
 		m.T.Fatalf("member %s does not end: %s", m.Name, m.Out)
 	}
 }

@@ -6,17 +6,19 @@ package process
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/program"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Binary is the server under test. Main sets it.
@@ -27,10 +29,6 @@ func Main(m *testing.M) int {
 	if !flag.Parsed() {
 		flag.Parse()
 	}
-	if err := runMoreAtOnce(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
 	var err error
 	if Binary, err = program.Cairn(); err != nil {
 		fmt.Fprintln(os.Stderr, "build the server:", err)
@@ -39,23 +37,11 @@ func Main(m *testing.M) int {
 	return m.Run()
 }
 
-// runMoreAtOnce lets one more test run at once than there are processors, unless the command line
-// has set it: tests of processes wait for disks, elections and deadlines much of their time.
-func runMoreAtOnce() error {
-	given := false
-	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
-	if given {
-		return nil
-	}
-	return flag.Set("test.parallel", strconv.Itoa(1+runtime.GOMAXPROCS(0)))
-}
-
 // Link and NoteSources are those of package program.
 var Link, NoteSources = program.Link, program.NoteSources
 
-// Patience is how long a test waits for what must happen. It is the only limit on real time,
-// and must stay below LongTimeouts.
-const Patience = 45 * time.Second
+// Patience is that of package testtime.
+const Patience = testtime.Patience
 
 // Within is a context that ends after d, or with the test.
 func Within(t testing.TB, d time.Duration) context.Context {
@@ -80,6 +66,18 @@ func (o *Output) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.b.String()
+}
+
+// Await waits until the output has a text. A failure shows the output.
+func (o *Output) Await(t testing.TB, text string) {
+	t.Helper()
+	testtime.UntilNoError(t, strconv.Quote(text), func() error {
+		printed := o.String()
+		if !strings.Contains(printed, text) {
+			return errors.New(printed)
+		}
+		return nil
+	})
 }
 
 // FreeAddr reserves an address of this machine for a server until the test's process ends.

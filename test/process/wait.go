@@ -2,6 +2,7 @@ package process
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -9,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // LongTimeouts is a flag that makes the timeouts of elections (50 s), of requests and of a stop
@@ -24,7 +27,7 @@ func (g *Group) UseLongTimeouts() {
 		m.Stop()
 		m.Flags = append(slices.Clone(m.Flags), LongTimeouts)
 		m.Start()
-		_, err := m.Connect().Get(Within(g.T, Patience), "any") // it has caught up
+		_, err := m.Connect().Get(testtime.Context(g.T), "any") // it has caught up
 		require.NoError(g.T, err)
 	}
 }
@@ -33,15 +36,14 @@ func (g *Group) UseLongTimeouts() {
 func AwaitMore(t testing.TB, what string, counter func() int64, n int64) {
 	t.Helper()
 	goal := counter() + n
-	require.Eventually(t, func() bool { return counter() >= goal }, Patience, 5*time.Millisecond,
-		"%d more %s", n, what)
+	testtime.Until(t, fmt.Sprint(n, " more ", what), func() bool { return counter() >= goal })
 }
 
 // PutExpiring puts a key with a new lease, and returns the revision. It tries again if the lease
 // ends before the put.
 func PutExpiring(t testing.TB, c *clientv3.Client, key string, ttl int64) int64 {
 	t.Helper()
-	for ctx := Within(t, Patience); ; {
+	for ctx := testtime.Context(t); ; {
 		lease, err := c.Grant(ctx, ttl)
 		require.NoError(t, err)
 		put, err := c.Put(ctx, key, "v", clientv3.WithLease(lease.ID))

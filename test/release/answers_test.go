@@ -23,8 +23,6 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-const patience = testtime.Patience
-
 // must returns the result of a call that has to succeed: must(c.Get(ctx, "k"))(t).
 func must[T any](result T, err error) func(*testing.T) T {
 	return func(t *testing.T) T {
@@ -43,7 +41,7 @@ type caller struct {
 }
 
 func connect(t *testing.T, url string) *caller {
-	c := must(client.New(client.Config{Endpoints: []string{url}, DialTimeout: patience,
+	c := must(client.New(client.Config{Endpoints: []string{url}, DialTimeout: testtime.Patience,
 		Username: "root", Password: "root"}))(t)
 	t.Cleanup(func() { _ = c.Close() })
 	return &caller{c, t, t.Context(), url}

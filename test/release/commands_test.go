@@ -11,11 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // run returns what the program prints, whatever its exit code is.
 func (s *survey) run(line string, env ...string) string {
-	ctx := process.Within(s.t, patience)
+	ctx := testtime.Context(s.t)
 	cmd := exec.CommandContext(ctx, process.Binary, strings.Fields(line)...)
 	cmd.Dir = s.t.TempDir()
 	cmd.Env = append([]string{"ETCDCTL_ENDPOINTS=" + s.group.Members[0].URL()}, env...)

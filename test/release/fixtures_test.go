@@ -24,6 +24,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/cli/etcdutl"
 	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // kinds returns the fixtures that a commit can write.
@@ -120,7 +121,7 @@ func memberConfig(t *testing.T, dataDir string) cairn.Config {
 
 // serve runs a member while use runs.
 func serve(t *testing.T, cfg cairn.Config, use func(*caller)) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	s := must(cairn.Start(ctx, cfg))(t)
 	defer func() { assert.NoError(t, s.Stop()) }()

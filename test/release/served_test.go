@@ -4,6 +4,7 @@ package release
 
 import (
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"net/http"
@@ -12,7 +13,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -23,6 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // load makes the metrics appear that need a call.
@@ -131,7 +132,7 @@ func (s *survey) startGRPCProxy() (url string) {
 }
 
 func (s *survey) request(method, url, body string) (status int, text string) {
-	r := must(http.NewRequestWithContext(process.Within(s.t, patience), method, url,
+	r := must(http.NewRequestWithContext(testtime.Context(s.t), method, url,
 		strings.NewReader(body)))(s.t)
 	r.Close = true // a stream that fails ends its connection
 	resp := must(http.DefaultClient.Do(r))(s.t)
@@ -181,7 +182,8 @@ func (s *survey) metrics(server string, urls ...string) {
 		}
 	}
 	missing := func(fact string) bool { return !s.found["metric "+server+" "+fact] }
-	for deadline := time.Now().Add(process.Patience); time.Now().Before(deadline); {
+	// The comparison with the record names each metric that stays away.
+	_ = testtime.Poll(s.t.Context(), func() error {
 		for _, url := range urls {
 			_, text := s.request(http.MethodGet, url, "")
 			for _, m := range metricType.FindAllStringSubmatch(text, -1) {
@@ -193,9 +195,9 @@ func (s *survey) metrics(server string, urls ...string) {
 				}
 			}
 		}
-		if !slices.ContainsFunc(s.want.of("metric "+server), missing) {
-			return
+		if slices.ContainsFunc(s.want.of("metric "+server), missing) {
+			return errors.New("a metric is missing")
 		}
-		time.Sleep(time.Second)
-	}
+		return nil
+	})
 }

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // standbyLine returns the arguments of a standby for the archive in dir. Its member keeps the
@@ -28,11 +28,10 @@ func standbyLine(dir string, more ...string) []string {
 func follow(t *testing.T, program, dir string) {
 	m := process.NewMember(t, "standby")
 	require.NoError(t, m.Exec(append([]string{program}, standbyLine(dir)...)...))
-	deadline := time.Now().Add(patience)
-	for ; !strings.Contains(m.Out.String(), "following"); time.Sleep(10 * time.Millisecond) {
+	testtime.Until(t, "the standby to follow", func() bool {
 		m.Alive()
-		require.True(t, time.Now().Before(deadline), m.Out.String())
-	}
+		return strings.Contains(m.Out.String(), "following")
+	})
 	m.Signal(syscall.SIGTERM)
 	m.AwaitEnd()
 	require.Contains(t, m.Out.String(), "keeps its copy")

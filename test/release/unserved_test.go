@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/metadata"
@@ -22,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // askFiles reads those files beside the database that want has. A start may change them.
@@ -81,10 +81,10 @@ func writeAutopilot(t *testing.T, dir string) answers {
 		"--cluster-secret-file", secret, "--auto-compaction-retention", "1000h")
 	m, lost, removed := g.Members[0], g.Members[1], g.Members[2]
 	awaitLog := func(what string, done func(string) bool) {
-		require.Eventually(t, func() bool {
+		testtime.Until(t, what, func() bool {
 			log, _ := output("", process.Binary, "inspect", "wal", m.Dir) // a write may disturb it
 			return done(string(log))
-		}, patience, 50*time.Millisecond, what)
+		})
 	}
 	const command = "notes the size and the token"
 	awaitLog("size", func(log string) bool { return strings.Contains(log, command) })
@@ -108,8 +108,9 @@ func writeAutopilot(t *testing.T, dir string) answers {
 	id := must(c.MemberAddAsLearner(c.ctx, []string{learner}))(t).Member.ID
 	must(c.MemberRemove(metadata.AppendToOutgoingContext(c.ctx, "cairn-for-good", "true"), id))(t)
 	a := writeLate(t, m)
-	require.Eventually(t, func() bool { return secondLine(t, m.Dir, "notes")["revisions"] != nil },
-		patience, 10*time.Millisecond)
+	testtime.Until(t, "the notes", func() bool {
+		return secondLine(t, m.Dir, "notes")["revisions"] != nil
+	})
 	m.Kill()
 
 	a.add("state charter", 2, fmt.Sprintf("%.8x", sha256.Sum256([]byte(token))),

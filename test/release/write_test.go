@@ -14,12 +14,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var commitFlag = flag.String("commit", "", "add the fixtures or the records of this commit")
@@ -74,19 +74,15 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 	m.Start()
 	c := connect(t, m.URL())
 	// The v2 keys of the etcd have expired. The member must delete them before the answers count.
-	for {
+	testtime.Until(t, "the end of expired keys", func() bool {
 		keys, _ := c.v2("root", http.MethodGet, "keys/?recursive=true", "")
-		if !strings.Contains(keys, `"ttl":-`) {
-			break
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return !strings.Contains(keys, `"ttl":-`)
+	})
 	c.write("early")
 	c.compact(3)
 	if kind == "indexed" {
 		c.writeMany()
-		saved := func() bool { return strings.Contains(m.Out.String(), "saved the index") }
-		require.Eventually(t, saved, patience, 10*time.Millisecond)
+		m.Out.Await(t, "saved the index")
 	}
 	require.NoError(t, c.Close())
 	m.Stop()
@@ -148,10 +144,10 @@ func startWithArchive(t *testing.T, m *process.Member, dir string) {
 	require.NoError(t, os.Mkdir(archive, 0o700))
 	must(output(dir, process.Binary, "archive", "key", "archive.key"))(t)
 	m.Start("--archive", archive, "--archive-key-file", archive+".key")
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a base", func() bool {
 		bases, _ := filepath.Glob(filepath.Join(archive, "*/base/*/done"))
 		return len(bases) > 0
-	}, patience, 10*time.Millisecond)
+	})
 }
 
 // century is a TTL in seconds that no test sees the end of.

@@ -162,7 +162,7 @@ func TestWritesOutliveCrashesOfLeaders(t *testing.T) {
 	f.Distance = 5 * time.Millisecond
 	tell(t, f, func(t *testing.T, s *story) {
 		time.Sleep(10 * time.Second) // the members agree to remember request IDs
-		l := workload.Start(t, workload.Config{Think: 20 * time.Millisecond})
+		l := startLoad(t, workload.Config{Think: 20 * time.Millisecond})
 		l.AddWatcher(workload.Cairn(s.Cairn(s.URLs()...)))
 		for i := range 6 {
 			k := s.Cairn(s.nth(i).URL(), s.nth(i+1).URL(), s.nth(i+2).URL())
@@ -259,7 +259,7 @@ func TestWritesSurviveBrokenConnections(t *testing.T) {
 // Both clients go on through a series of events. Their watches get each change once and in order.
 func TestBothClientsUnderFaults(t *testing.T) {
 	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
-		l := workload.Start(t, workload.Config{Think: 50 * time.Millisecond})
+		l := startLoad(t, workload.Config{Think: 50 * time.Millisecond})
 		etcd, err := s.NewEtcd(clientv3.Config{Endpoints: s.URLs(), Username: "root",
 			Password: "pw"})
 		require.NoError(t, err)
@@ -342,7 +342,7 @@ func TestAFollowerCatchesUpBySnapshot(t *testing.T) {
 	f := withOptions(func(c *config.Config) { c.SnapshotCatchupEntries = 50 })
 	tell(t, f, func(t *testing.T, s *story) {
 		behind, lease := s.Followers()[0], s.leased("leased", 600)
-		own, l := s.at(behind), workload.Start(t, workload.Config{Think: time.Millisecond})
+		own, l := s.at(behind), startLoad(t, workload.Config{Think: time.Millisecond})
 		l.AddWatcher(workload.Etcd(own))
 		for round, leave := range []func(){behind.Crash, behind.Unplug} {
 			leave()

@@ -293,7 +293,7 @@ func (s *story) load(cfg workload.Config, own ...*virtual.Member) *workload.Load
 	if cfg.Think == 0 {
 		cfg.Think = 50 * time.Millisecond
 	}
-	l := workload.Start(s.t, cfg)
+	l := startLoad(s.t, cfg)
 	l.AddWatcher(workload.Etcd(s.k))
 	l.Add("etcd", workload.Etcd(s.k))
 	l.Add("cairn", workload.Cairn(s.Cairn(s.URLs()[:s.Voters]...)))
@@ -310,4 +310,10 @@ func (s *story) finish(l *workload.Load) {
 	l.GoesOn(5)
 	l.Finish(workload.Etcd(s.at(s.Leader())))
 	s.agree()
+}
+
+// startLoad returns a load that fails if its writes, readers or watchers stand still for 45 s.
+func startLoad(t testing.TB, cfg workload.Config) *workload.Load {
+	cfg.Within = 45 * time.Second
+	return workload.Start(t, cfg)
 }

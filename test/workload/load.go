@@ -8,10 +8,9 @@ import (
 	"sync"
 	"testing"
 	"time"
-)
 
-// Patience is how long the load waits for what must happen.
-const Patience = 45 * time.Second
+	"github.com/cairn-kv/cairn/test/testtime"
+)
 
 // sharedKeys is the number of keys for which all workers compete.
 const sharedKeys = 5
@@ -21,7 +20,9 @@ type Config struct {
 	Prefix  string // of all keys; "load/" by default
 	Seed    uint64
 	Think   time.Duration // average time between two calls of a worker; 8 ms by default
-	Timeout time.Duration // of a call; Patience by default
+	Timeout time.Duration // of a call; Within by default
+	// Within bounds each wait of the load. Only a test in virtual time may set it.
+	Within time.Duration
 	// OnlyNew lets the workers put only new keys, so that each write can be found later.
 	OnlyNew bool
 }
@@ -43,7 +44,9 @@ type Load struct {
 // Start returns a load without workers. It ends with the test at the latest.
 func Start(t testing.TB, cfg Config) *Load {
 	cfg.Prefix = cmp.Or(cfg.Prefix, "load/")
-	cfg.Think, cfg.Timeout = cmp.Or(cfg.Think, 8*time.Millisecond), cmp.Or(cfg.Timeout, Patience)
+	cfg.Think = cmp.Or(cfg.Think, 8*time.Millisecond)
+	cfg.Within = cmp.Or(cfg.Within, testtime.Patience)
+	cfg.Timeout = cmp.Or(cfg.Timeout, cfg.Within)
 	l := &Load{History: NewHistory(), Config: cfg, t: t, life: t.Context()}
 	l.running, l.stop = context.WithCancel(l.life)
 	t.Cleanup(l.Stop)
@@ -105,7 +108,7 @@ func (l *Load) AddWatcher(c Client) *Watcher {
 }
 
 func (l *Load) patient() context.Context {
-	ctx, cancel := context.WithTimeout(l.life, Patience)
+	ctx, cancel := context.WithTimeout(l.life, l.Within)
 	l.t.Cleanup(cancel)
 	return ctx
 }
@@ -113,16 +116,19 @@ func (l *Load) patient() context.Context {
 // GoesOn waits for n more acknowledged writes of each via, or for n in all if none is given.
 func (l *Load) GoesOn(n int, via ...string) {
 	l.t.Helper()
-	from := l.Now()
+	from, ctx := l.Now(), l.patient()
 	await := func(via ...string) {
 		l.t.Helper()
-		for len(l.Writes(from, via...)) < n {
-			if l.Now()-from > Patience {
-				failed := l.Failed()
-				l.t.Fatalf("the writes via %q do not go on; the last failures: %v", via,
-					failed[max(0, len(failed)-5):])
+		err := testtime.Poll(ctx, func() error {
+			if got := len(l.Writes(from, via...)); got < n {
+				return fmt.Errorf("%d of %d writes", got, n)
 			}
-			time.Sleep(max(l.Think, 5*time.Millisecond))
+			return nil
+		})
+		if err != nil {
+			failed := l.Failed()
+			l.t.Fatalf("the writes via %q do not go on: %v; the last failures: %v", via, err,
+				failed[max(0, len(failed)-5):])
 		}
 	}
 	await(via...)

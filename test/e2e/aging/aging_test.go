@@ -3,7 +3,6 @@
 package aging
 
 import (
-	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/census"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -91,7 +91,8 @@ func (s *site) processes() []*process.Member {
 }
 
 func (s *site) sample() (sample census.Sample) {
-	s.eventually("take the census", func(ctx context.Context) (err error) {
+	testtime.UntilNoError(s.t, "take the census", func() (err error) {
+		ctx := testtime.Context(s.t)
 		for _, m := range s.processes() {
 			require.True(s.t, m.Running(), "%s has ended:\n%s", m.Name, m.LogTail())
 		}
@@ -114,7 +115,8 @@ func (s *site) cpu() map[string]time.Duration {
 // saveHeaps keeps the profiles that show where a heap has grown: go tool pprof -base OLD NEW.
 func (s *site) saveHeaps(dir string, round int) {
 	for _, m := range s.members {
-		s.eventually("save a heap profile", func(ctx context.Context) error {
+		testtime.UntilNoError(s.t, "save a heap profile", func() error {
+			ctx := testtime.Context(s.t)
 			profile, err := s.request(ctx, m, http.MethodGet, "/debug/pprof/heap?gc=1")
 			if err != nil {
 				return err
@@ -128,7 +130,8 @@ func (s *site) saveHeaps(dir string, round int) {
 // awaitStandby waits until the standby has the present revision of the cluster.
 func (s *site) awaitStandby() {
 	var goal int64
-	s.eventually("the standby follows", func(ctx context.Context) error {
+	testtime.UntilNoError(s.t, "the standby follows", func() error {
+		ctx := testtime.Context(s.t)
 		if goal == 0 {
 			read, err := s.root.Get(ctx, "any")
 			if err != nil {

@@ -16,31 +16,16 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
-
-// outage is how long the cluster may be unable to serve, because the machine is overloaded.
-const outage = 5 * time.Minute
-
-// eventually repeats a call until it succeeds.
-func (s *site) eventually(what string, call func(context.Context) error) {
-	for began := time.Now(); ; time.Sleep(time.Second) {
-		ctx, cancel := context.WithTimeout(s.t.Context(), process.Patience)
-		err := call(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		require.Less(s.t, time.Since(began), outage, "%s: %v", what, err)
-	}
-}
 
 // verify stops a load, and checks its history against the keys that each client reads.
 func (s *site) verify(l *workload.Load, readers ...*clientv3.Client) {
 	l.Stop()
 	for _, c := range readers {
-		s.eventually("read "+l.Prefix, func(ctx context.Context) error {
+		testtime.UntilNoError(s.t, "read "+l.Prefix, func() error {
+			ctx := testtime.Context(s.t)
 			err := l.Verify(ctx, workload.Etcd(c), l.Prefix)
 			if errors.Is(err, workload.ErrNoResponse) {
 				return err
@@ -55,7 +40,8 @@ func (s *site) verify(l *workload.Load, readers ...*clientv3.Client) {
 // data stay level, and each check has a short history.
 func (s *site) startRound(n int) (finish func() (acknowledged, failed int)) {
 	var revision int64
-	s.eventually("delete the previous round", func(ctx context.Context) error {
+	testtime.UntilNoError(s.t, "delete the previous round", func() error {
+		ctx := testtime.Context(s.t)
 		deleted, err := s.root.Delete(ctx, "rounds/", clientv3.WithPrefix())
 		if err == nil {
 			revision = deleted.Header.Revision
@@ -72,7 +58,7 @@ func (s *site) startRound(n int) (finish func() (acknowledged, failed int)) {
 	return func() (acknowledged, failed int) {
 		defer stopWatching()
 		s.verify(l, s.root)
-		require.NoError(s.t, watcher.Check(process.Within(s.t, outage)))
+		require.NoError(s.t, watcher.Check(testtime.Context(s.t)))
 		return len(l.Writes(0)), len(l.Failed())
 	}
 }
@@ -113,7 +99,7 @@ func (s *site) startJobs() []*job {
 func (j *job) repeat(life context.Context) {
 	ticks := time.Tick(j.every)
 	for n := 0; life.Err() == nil; n++ {
-		ctx, cancel := context.WithTimeout(life, process.Patience)
+		ctx, cancel := context.WithTimeout(life, testtime.Patience)
 		err := j.run(ctx, n)
 		cancel()
 		if err == nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/test/fakes3"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const (
@@ -74,7 +75,8 @@ func startSite(t *testing.T, retention time.Duration, logs string) *site {
 		s.start(m, logs, "--config-file", s.configure(m, retention, key))
 	}
 	for _, m := range s.members {
-		s.eventually("start "+m.Name, func(ctx context.Context) error {
+		testtime.UntilNoError(s.t, "start "+m.Name, func() error {
+			ctx := testtime.Context(s.t)
 			require.True(t, m.Running(), m.LogTail())
 			_, err := s.request(ctx, m, http.MethodGet, "/health")
 			return err
@@ -86,9 +88,9 @@ func startSite(t *testing.T, retention time.Duration, logs string) *site {
 	s.root, err = s.connect(clientv3.Config{TLS: rootTLS}, s.members...)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = s.root.Close() })
-	_, err = s.root.UserAdd(process.Within(t, process.Patience), httpUser, httpPassword)
+	_, err = s.root.UserAdd(testtime.Context(t), httpUser, httpPassword)
 	require.NoError(t, err)
-	_, err = s.root.UserGrantRole(process.Within(t, process.Patience), httpUser, "root")
+	_, err = s.root.UserGrantRole(testtime.Context(t), httpUser, "root")
 	require.NoError(t, err)
 
 	s.standby = process.NewMember(t, "standby")
@@ -135,7 +137,7 @@ func (s *site) clientTLS(user string) *tls.Config {
 
 // connect returns a client that the caller must close.
 func (s *site) connect(cfg clientv3.Config, to ...*process.Member) (*clientv3.Client, error) {
-	cfg.DialTimeout, cfg.Logger = process.Patience, zap.NewNop()
+	cfg.DialTimeout, cfg.Logger = testtime.Patience, zap.NewNop()
 	for _, m := range to {
 		cfg.Endpoints = append(cfg.Endpoints, m.URL())
 	}

@@ -4,12 +4,14 @@ package autopilot
 
 import (
 	"crypto/tls"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +22,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -29,9 +32,6 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	os.Exit(process.Main(m))
 }
-
-// patience covers the waits of autopilot, too.
-const patience = process.Patience + 2*time.Minute
 
 const patient = " --dial-timeout=1m --command-timeout=1m"
 
@@ -143,13 +143,13 @@ func (f *fleet) must(at *member, line string) string {
 
 func (f *fleet) await(text string, in func() string) {
 	f.t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
+	testtime.UntilNoError(f.t, strconv.Quote(text), func() error {
 		got := in()
-		if strings.Contains(got, text) {
-			return
+		if !strings.Contains(got, text) {
+			return errors.New(got[max(0, len(got)-1500):])
 		}
-		require.True(f.t, time.Now().Before(end), "no %q in %s", text, got[max(0, len(got)-1500):])
-	}
+		return nil
+	})
 }
 
 func (f *fleet) logs(m *member, text string) {
@@ -170,7 +170,7 @@ func (f *fleet) shows(at *member, text string) {
 
 // get returns the status and the body of a page.
 func get(m *member, path string) string {
-	resp, body, err := m.Page(path, patience)
+	resp, body, err := m.Page(path, testtime.Patience)
 	if err != nil {
 		return err.Error()
 	}
@@ -215,7 +215,7 @@ func (f *fleet) load(at ...*member) (check func()) {
 	l.Add("", workload.Etcd(c))
 	return func() {
 		t.Helper()
-		leased, err := c.Get(process.Within(t, patience), "leased")
+		leased, err := c.Get(testtime.Context(t), "leased")
 		require.NoError(t, err)
 		require.Len(t, leased.Kvs, 1)
 		l.Finish(workload.Etcd(c))

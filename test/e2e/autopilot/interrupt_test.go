@@ -22,6 +22,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // recoverStep is a request of "cairn recover" to its member.
@@ -99,7 +100,7 @@ func TestAnInterruptedRecoveryIsRepeated(t *testing.T) {
 			t.Parallel()
 			f := &fleet{t: t, Group: *process.NewGroup(t, 2)}
 			a, b := f.Members[0], f.Members[1]
-			_, err := f.Connect(a).Put(process.Within(t, patience), "first", "1")
+			_, err := f.Connect(a).Put(testtime.Context(t), "first", "1")
 			require.NoError(t, err)
 			for _, round := range []struct {
 				steps []recoverStep
@@ -125,7 +126,7 @@ func TestAnInterruptedRecoveryIsRepeated(t *testing.T) {
 				require.Regexp(t, round.again+"|a leads the cluster", out)
 				a.Await()
 				addAsAdvised(f, out, a, b)
-				got, err := f.Connect(b).Get(process.Within(t, patience), "first")
+				got, err := f.Connect(b).Get(testtime.Context(t), "first")
 				require.NoError(t, err)
 				require.Len(t, got.Kvs, 1)
 			}

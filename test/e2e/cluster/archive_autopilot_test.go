@@ -13,6 +13,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const standbyFile = `name: %s
@@ -47,7 +48,7 @@ func TestStandbysWithAutopilotNeedOnlyAMajority(t *testing.T) {
 	var standbys [3]*exec.Cmd
 	launch := func(i int) *process.Output {
 		out := &process.Output{}
-		standbys[i] = exec.CommandContext(within(t, 3*patience), process.Binary,
+		standbys[i] = exec.CommandContext(testtime.Context(t), process.Binary,
 			command(g.Members[i])...)
 		standbys[i].Stderr = out
 		require.NoError(t, standbys[i].Start())
@@ -60,13 +61,13 @@ func TestStandbysWithAutopilotNeedOnlyAMajority(t *testing.T) {
 		outputs = append(outputs, launch(i))
 	}
 	for _, out := range outputs {
-		awaitText(t, out, "following: revision")
+		out.Await(t, "following: revision")
 	}
 	for _, cmd := range standbys[1:] {
 		require.NoError(t, cmd.Process.Kill())
 		require.Error(t, cmd.Wait())
 	}
-	awaitText(t, launch(1), "following: revision")
+	launch(1).Await(t, "following: revision")
 
 	old.Stop()
 	a.run("archive", "promote", "--force")
@@ -99,9 +100,9 @@ func TestStandbysWithAutopilotNeedOnlyAMajority(t *testing.T) {
 		require.Contains(t, run(t, command(m)...), "Restored")
 		m.Launch(flags...)
 	}
-	awaitText(t, lost[0].Out, "only founds a cluster when all members answer")
+	lost[0].Out.Await(t, "only founds a cluster when all members answer")
 	survivor.Launch(flags...)
-	awaitText(t, lost[0].Out, "autopilot does nothing without a majority")
+	lost[0].Out.Await(t, "autopilot does nothing without a majority")
 }
 
 // The promoted cluster writes to the same archive. A member on a lost disk must not follow it.
@@ -124,5 +125,5 @@ func TestAStandbyDoesNotFollowItsOwnCluster(t *testing.T) {
 	require.NoError(t, os.RemoveAll(m.Dir))
 	require.Contains(t, run(t, restore...), "The archive has the cluster of this standby")
 	m.Launch()
-	awaitText(t, m.Out, "the archive has a cluster")
+	m.Out.Await(t, "the archive has a cluster")
 }

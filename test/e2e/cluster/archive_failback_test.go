@@ -8,11 +8,11 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // region has three machines with autopilot, which run "restore --follow --if-empty" first.
@@ -58,10 +58,10 @@ func (r region) standBy(members ...*process.Member) (takeOver func()) {
 	for _, m := range members {
 		r.empty(m)
 		out := &process.Output{}
-		cmd := exec.CommandContext(within(t, 3*patience), process.Binary, r.restore(m)...)
+		cmd := exec.CommandContext(testtime.Context(t), process.Binary, r.restore(m)...)
 		cmd.Stdout, cmd.Stderr = out, out
 		require.NoError(t, cmd.Start())
-		awaitText(t, out, "following: revision")
+		out.Await(t, "following: revision")
 		standbys = append(standbys, cmd)
 	}
 	return func() {
@@ -110,10 +110,10 @@ func TestAFailbackWithAForgottenOldMember(t *testing.T) {
 	require.Contains(t, run(t, first.restore(forgotten)...), "The cluster runs at")
 	first.launch(forgotten)
 	forgotten.Await()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "three members", func() bool {
 		out, _ := a.try("status", "--endpoints", forgotten.URL())
 		return strings.Contains(out, "tolerates 1 failure")
-	}, patience, 200*time.Millisecond)
+	})
 	keys, _ := contents(t, forgotten)
 	require.Equal(t, map[string]string{"first": "v", "second": "v"}, keys)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // modelState is a state that a cluster has had, and a time at which it had it.
@@ -113,7 +114,7 @@ func (o *operator) takeOver(s *site) {
 func (o *operator) follow(url string) {
 	o.shell.launch(o.standby, fmt.Sprint("cairn restore --follow ", url, " --archive-key-file ",
 		o.key, " ", strings.Join(identity(o.standby), " ")))
-	awaitLogged(o.t, o.standby, "following")
+	o.standby.Out.Await(o.t, "following")
 }
 
 func (o *operator) write(s *site) {
@@ -127,7 +128,9 @@ func (o *operator) write(s *site) {
 // ship waits until the archive has the latest state of a site.
 func (o *operator) ship(s *site) {
 	last := &s.past[len(s.past)-1]
-	soon(o.t, "the upload", func() bool { return o.timeline(s).To.Revision >= last.revision })
+	testtime.Until(o.t, "the upload", func() bool {
+		return o.timeline(s).To.Revision >= last.revision
+	})
 	last.time, o.highest = nextMillisecond(), max(o.highest, last.revision)
 }
 

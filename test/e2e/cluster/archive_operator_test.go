@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var operatorRounds = flag.Int("archive.operator", 3, "rounds of TestArchiveOperator")
@@ -62,7 +64,7 @@ func (o *operator) rehearse() {
 		o.mustRestore(s, o.url(), "--at", "latest", "--bump-revision", "0")
 		s.Start()
 		mustPut(o.t, s.Connect(), "0", "of a copy")
-		awaitLogged(o.t, s.Member, "is a copy of")
+		s.Out.Await(o.t, "is a copy of")
 		s.Kill()
 		return
 	}
@@ -74,7 +76,7 @@ func (o *operator) rehearse() {
 		time.Sleep(notice)
 	}
 	s.Stop()
-	soon(o.t, "production to respond", func() bool { return o.timeline(o.prod).IsTip() })
+	testtime.Until(o.t, "production to respond", func() bool { return o.timeline(o.prod).IsTip() })
 	o.prod.past[len(o.prod.past)-1].time = time.Now()
 	o.askLatest()
 }
@@ -93,7 +95,7 @@ func (o *operator) failOver() {
 	if i < len(old.past)-1 {
 		o.forked = true
 	} else {
-		soon(o.t, "the takeover", func() bool { return !o.timeline(old).IsTip() })
+		testtime.Until(o.t, "the takeover", func() bool { return !o.timeline(old).IsTip() })
 	}
 }
 
@@ -125,7 +127,7 @@ func (o *operator) outliveFailover() {
 		o.write(old)
 		o.ship(old)
 	}
-	soon(o.t, "an object", func() bool { return o.timeline(old).To.Index > before })
+	testtime.Until(o.t, "an object", func() bool { return o.timeline(old).To.Index > before })
 	o.forked, o.survivors = true, append(o.survivors, old)
 	o.askLatest()
 }
@@ -174,7 +176,7 @@ func (o *operator) loseObject() {
 		strings.Contains(string(out), "cairn archive base") {
 		o.shell.run(printed(o.t, string(out), "cairn archive base"))
 	}
-	soon(o.t, "a new base", func() bool {
+	testtime.Until(o.t, "a new base", func() bool {
 		t := o.timeline(s)
 		holes, err := o.Holes(o.t.Context(), t)
 		return err == nil && t.Restorable() && (holes == nil || holes[len(holes)-1].Until != nil)
@@ -195,7 +197,7 @@ func (o *operator) followDoctor() {
 	}
 	var out string
 	diagnose := func(forked bool) {
-		soon(o.t, "the doctor", func() bool {
+		testtime.Until(o.t, "the doctor", func() bool {
 			return strings.Contains(page(o.t, o.prod.URL()+"/cairn/report"), `"forks"`) == forked
 		})
 		out, _ = o.try("doctor", "--endpoints", o.prod.URL())
@@ -250,8 +252,8 @@ func (o *operator) askFor(want modelState, at string) {
 func (o *operator) undo(at string, want modelState, flags ...string) (out string, ok bool) {
 	s := o.prod
 	out, err := o.try(append([]string{"undo", "", "--at", at, "--changed", "--created", "--yes",
-		"--endpoints", s.URL(), "--command-timeout", patience.String(), "--dial-timeout",
-		patience.String()}, flags...)...)
+		"--endpoints", s.URL(), "--command-timeout", testtime.Patience.String(), "--dial-timeout",
+		testtime.Patience.String()}, flags...)...)
 	keys, revision := contents(o.t, s.Member)
 	if o.logResult(err); err != nil {
 		require.Equal(o.t, s.latest().revision, revision, out)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var oneKey = map[string]string{"k": "v"}
@@ -163,7 +164,7 @@ func TestArchiveStatusShowsHolesAgeAndKeys(t *testing.T) {
 		files, _ := filepath.Glob(shell.dir + "/cairn-archive-*")
 		return len(files) > 0
 	}
-	soon(t, "temporary files", hasFiles)
+	testtime.Until(t, "temporary files", hasFiles)
 	verify.Signal(syscall.SIGHUP)
 	verify.AwaitEnd()
 	require.False(t, hasFiles())
@@ -193,11 +194,11 @@ func TestArchiveDoctorComparesTheMembers(t *testing.T) {
 		m.Kill()
 		m.Start(flag)
 		awaitFinding(t, m, finding)
-		awaitLogged(t, m, "cannot read the archive")
+		m.Out.Await(t, "cannot read the archive")
 	}
 	m.Kill()
 	m.Start()
-	soon(t, "the advice to help", func() bool {
+	testtime.Until(t, "the advice to help", func() bool {
 		out, _ := a.try("doctor", "-w", "json", "--endpoints", m.URL())
 		return strings.Contains(page(t, m.URL()+"/cairn/report"), "timelines") &&
 			!strings.Contains(out, `"archive-`)
@@ -210,17 +211,17 @@ func TestArchiveStandbyKeepsItsCopy(t *testing.T) {
 	restore := "cairn restore " + strings.Join(identity(m), " ") + a.words()
 	follow := restore + " --follow --standby-listen " + m.Client
 	health := func(code int, text string) {
-		soon(t, text, func() bool {
+		testtime.Until(t, text, func() bool {
 			got, body := v2(t, "GET", m.URL()+"/health", "")
 			return got == code && strings.Contains(body, text)
 		})
 	}
 	shell.launch(m, follow)
-	awaitLogged(t, m, "there is no archive")
+	m.Out.Await(t, "there is no archive")
 	health(503, "no data yet")
 	old := process.StartSingle(t, a.memberFlags()...)
 	mustPut(t, old.Connect(), "k", "v")
-	soon(t, "the write", func() bool {
+	testtime.Until(t, "the write", func() bool {
 		return strings.Contains(page(t, m.URL()+"/metrics"), "cairn_standby_revision 2\n")
 	})
 	health(200, "true")
@@ -237,7 +238,7 @@ func TestArchiveStandbyKeepsItsCopy(t *testing.T) {
 	require.NoError(t, os.WriteFile(fmt.Sprintf("%s/log/000000/%09d", timeline, len(log)),
 		nil, 0o600))
 	shell.launch(m, follow)
-	awaitLogged(t, m, "run it again with --finish")
+	m.Out.Await(t, "run it again with --finish")
 	health(503, "damaged")
 	m.Signal(syscall.SIGTERM)
 	m.AwaitEnd()
@@ -292,11 +293,11 @@ func TestArchiveStandbyFollowsARestore(t *testing.T) {
 	a, old := archiveOfOneKey(t, "--archive-every=20ms")
 	shell, m, next := newTerminal(t), process.NewMember(t, "m"), process.NewMember(t, "next")
 	shell.launch(m, "cairn restore --follow "+strings.Join(identity(m), " ")+a.words())
-	awaitLogged(t, m, "following")
+	m.Out.Await(t, "following")
 	old.Kill()
 	a.run(append([]string{"restore", "--at", "latest"}, identity(next)...)...)
 	next.Start(a.memberFlags()...)
-	awaitLogged(t, m, "beginning again")
+	m.Out.Await(t, "beginning again")
 	mustPut(t, next.Connect(), "k", "new")
 	next.Stop()
 	a.run("archive", "promote", "--force")

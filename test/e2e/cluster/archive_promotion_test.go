@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestArchivePromotionHoldsTheOldClusterUntilItsAdviceIsRun(t *testing.T) {
@@ -32,8 +33,8 @@ func TestArchivePromotionHoldsTheOldClusterUntilItsAdviceIsRun(t *testing.T) {
 	run(t, "status", "--endpoints", standby.URL())
 
 	standby.Stop()
-	awaitLogged(t, old, "cairn archive retire")
-	_, reason, err := old.Page("/readyz", patience)
+	old.Out.Await(t, "cairn archive retire")
+	_, reason, err := old.Page("/readyz", testtime.Patience)
 	require.NoError(t, err)
 	advice := regexp.MustCompile(`cairn (archive retire [^&\n]+)`).FindAllStringSubmatch(reason, -1)
 	require.Len(t, advice, 2, reason)

@@ -22,6 +22,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/fakes3"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var (
@@ -108,7 +109,7 @@ func (l *ledger) check(a *archived, m *process.Member, at string) int64 {
 	require.NoError(t, err, out)
 	m.Start()
 	c := m.Connect()
-	r, err := c.Get(within(t, patience), "", clientv3.WithPrefix())
+	r, err := c.Get(testtime.Context(t), "", clientv3.WithPrefix())
 	require.NoError(t, err)
 	require.NoError(t, c.Close())
 	m.Kill()
@@ -146,7 +147,7 @@ func TestArchiveRounds(t *testing.T) {
 		const redial = 50 * time.Millisecond // gRPC would wait seconds after each kill
 		c.DialOptions = append(c.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial},
-			MinConnectTimeout: patience}))
+			MinConnectTimeout: testtime.Patience}))
 	})
 	t.Cleanup(writer.Wait)
 	writer.Go(func() { model.write(t.Context(), c, rand.New(rand.NewPCG(*archiveSeed, 2))) })
@@ -203,9 +204,9 @@ func TestArchiveRounds(t *testing.T) {
 
 	if bases := a.await(1, 1)[0].Bases; len(bases) > 2 {
 		deletes.Store(true)
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "retention", func() bool {
 			return a.await(1, 1)[0].From().Time.After(bases[len(bases)-3].Moment.Time)
-		}, patience, time.Second, "retention")
+		})
 		a.await(model.revision(), 1)
 		for _, m := range g.Members {
 			m.Kill()

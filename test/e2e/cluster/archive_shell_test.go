@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // terminal is the shell into which a user pastes what cairn has printed.
@@ -64,17 +64,10 @@ func printed(t *testing.T, out, pattern string) string {
 	return line
 }
 
-func soon(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
-		require.True(t, time.Now().Before(deadline), "waited in vain for %s", what)
-	}
-}
-
 // contents returns all keys of a member, and its revision.
 func contents(t *testing.T, m *process.Member) (map[string]string, int64) {
 	c := m.Connect()
-	r, err := c.Get(within(t, patience), "", clientv3.WithPrefix())
+	r, err := c.Get(testtime.Context(t), "", clientv3.WithPrefix())
 	require.NoError(t, err)
 	require.NoError(t, c.Close())
 	all := map[string]string{}

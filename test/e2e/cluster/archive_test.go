@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -22,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // archived is an encrypted archive.
@@ -49,7 +49,7 @@ func (a *archived) run(args ...string) string { return run(a.t, slices.Concat(ar
 
 // try runs a command that may refuse. Its own flags win over those of the archive.
 func (a *archived) try(args ...string) (string, error) {
-	cmd := exec.CommandContext(within(a.t, patience), process.Binary, args...)
+	cmd := exec.CommandContext(testtime.Context(a.t), process.Binary, args...)
 	cmd.Env = append(os.Environ(), "ETCD_ARCHIVE="+a.URL, "ETCD_ARCHIVE_KEY_FILE="+a.key)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
@@ -57,26 +57,26 @@ func (a *archived) try(args ...string) (string, error) {
 
 // await waits until a timeline has a revision and a number of bases.
 func (a *archived) await(revision int64, bases int) (all []*archive.Timeline) {
-	require.Eventually(a.t, func() bool {
+	testtime.Until(a.t, "the archive", func() bool {
 		all, _ = a.Timelines(a.t.Context())
 		return slices.ContainsFunc(all, func(t *archive.Timeline) bool {
 			return len(t.Bases) >= bases && t.To.Revision >= revision
 		})
-	}, patience, 50*time.Millisecond)
+	})
 	return all
 }
 
 func refused(t *testing.T, args ...string) string {
-	out, err := exec.CommandContext(within(t, patience), process.Binary, args...).CombinedOutput()
+	out, err := exec.CommandContext(testtime.Context(t), process.Binary, args...).CombinedOutput()
 	require.Error(t, err, "%s", out)
 	return string(out)
 }
 
 func awaitFinding(t *testing.T, m *process.Member, text string) {
-	require.Eventually(t, func() bool {
+	testtime.Until(t, text, func() bool {
 		out, _ := exec.Command(process.Binary, "doctor", "--endpoints", m.URL()).CombinedOutput()
 		return strings.Contains(string(out), text)
-	}, patience, 100*time.Millisecond)
+	})
 }
 
 func unstarted(t *testing.T, flags ...string) *process.Group {
@@ -93,7 +93,7 @@ func identity(m *process.Member) []string {
 }
 
 func mustPut(t *testing.T, c *clientv3.Client, key, value string, o ...clientv3.OpOption) int64 {
-	r, err := c.Put(within(t, patience), key, value, o...)
+	r, err := c.Put(testtime.Context(t), key, value, o...)
 	require.NoError(t, err)
 	return r.Header.Revision
 }
@@ -112,7 +112,7 @@ func TestArchiveRestoresAClusterToThePast(t *testing.T) {
 	ctl(old, "user add root:secret")
 	ctl(old, "auth enable")
 	c := old.Connect(login)
-	lease, err := c.Grant(within(t, patience), 3600)
+	lease, err := c.Grant(testtime.Context(t), 3600)
 	require.NoError(t, err)
 	good := mustPut(t, c, "app/leased", "before", clientv3.WithLease(lease.ID))
 	ctl(old, "del app/ --prefix")
@@ -134,7 +134,7 @@ func TestArchiveRestoresAClusterToThePast(t *testing.T) {
 	late := g.Members[2]
 	run(t, slices.Concat(printed, identity(late), []string{"--at", "latest"})...)
 	late.Launch()
-	awaitLogged(t, late, "cluster ID")
+	late.Out.Await(t, "cluster ID")
 	late.Kill()
 	require.NoError(t, os.RemoveAll(late.Dir))
 	run(t, slices.Concat(printed, identity(late))...)
@@ -143,7 +143,7 @@ func TestArchiveRestoresAClusterToThePast(t *testing.T) {
 	require.Contains(t, ctl(late, fmt.Sprintf("lease timetolive --keys %x", lease.ID)), "app/leased")
 	require.Contains(t, ctl(late, "limit list"), "77")
 	require.Contains(t, refused(t, "get", "k", "--endpoints", late.URL()), "user name is empty")
-	w := <-late.Connect(login).Watch(within(t, patience), "app/later", clientv3.WithRev(last+1))
+	w := <-late.Connect(login).Watch(testtime.Context(t), "app/later", clientv3.WithRev(last+1))
 	require.Equal(t, last+1e9, w.CompactRevision)
 	ctl(late, "auth disable")
 	_, body := v2(t, "GET", late.URL()+"/v2/keys/old", "")
@@ -164,11 +164,11 @@ func TestArchiveStandbysAgreeAfterPromote(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "name: %s\ndata-dir: %s\n"+
 			"initial-advertise-peer-urls: %s\ninitial-cluster: %s\narchive: %s\n"+
 			"archive-key-file: %s\n", m.Name, m.Dir, m.PeerURL(), g.Initial(), a.URL, a.key), 0o600))
-		cmd := exec.CommandContext(within(t, patience), process.Binary,
+		cmd := exec.CommandContext(testtime.Context(t), process.Binary,
 			"restore", "--follow", "--if-empty", "--config-file", file)
 		cmd.Stderr = out
 		require.NoError(t, cmd.Start())
-		awaitText(t, out, "following: revision")
+		out.Await(t, "following: revision")
 		standbys = append(standbys, cmd)
 	}
 	last := mustPut(t, c, "last", "v")
@@ -182,7 +182,7 @@ func TestArchiveStandbysAgreeAfterPromote(t *testing.T) {
 	}
 	g.Start()
 	g.Agree()
-	r, err := g.Connect().Get(within(t, patience), "", clientv3.WithPrefix())
+	r, err := g.Connect().Get(testtime.Context(t), "", clientv3.WithPrefix())
 	require.NoError(t, err)
 	require.Equal(t, []int64{4, last + 1e9}, []int64{r.Count, r.Header.Revision})
 	require.Contains(t, run(t, standbys[0].Args[1:]...), "has data already")
@@ -264,7 +264,7 @@ func TestArchiveBasesEqualTheReplay(t *testing.T) {
 	awaitRepeats(t, m.Client)
 	own, err := client.New(client.Config{Endpoints: []string{m.URL()}}) // it has request IDs
 	require.NoError(t, err)
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	for first := a.await(1, 1)[0].From(); a.await(1, 1)[0].From() == first; {
 		lease, err := own.Grant(ctx, 60)
 		require.NoError(t, err)
@@ -281,7 +281,7 @@ func TestArchiveBasesEqualTheReplay(t *testing.T) {
 	_, err = pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{
 		Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_CORRUPT, MemberID: status.Leader})
 	require.NoError(t, err)
-	awaitLogged(t, m, "failed to write a base")
+	m.Out.Await(t, "failed to write a base")
 	m.Stop()
 	require.Contains(t, a.run("archive", "verify", "--all"), "are equal")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestBackupsOfAnEmptyClusterLeaveTheGoodOne(t *testing.T) {
@@ -18,11 +19,11 @@ func TestBackupsOfAnEmptyClusterLeaveTheGoodOne(t *testing.T) {
 	shell, dir, m := newTerminal(t), t.TempDir(), process.StartSingle(t, "--log-level", "debug")
 	// The names have only seconds, so each backup gets an earlier name before the next one.
 	backUp := func(day string) (out, path string) {
-		soon(t, "a history", func() bool {
+		testtime.Until(t, "a history", func() bool {
 			return strings.Contains(m.Out.String(), "the data have a history")
 		})
-		out = shell.run("cairn backup " + dir + " --keep 1 --command-timeout " + patience.String() +
-			" --endpoints " + m.URL())
+		out = shell.run("cairn backup " + dir + " --keep 1 --command-timeout " +
+			testtime.Patience.String() + " --endpoints " + m.URL())
 		path = filepath.Join(dir, "backup-202001"+day+"T000000Z.db")
 		saved := strings.TrimPrefix(printed(t, out, "Backup saved at "), "Backup saved at ")
 		require.NoError(t, os.Rename(saved, path))
@@ -53,8 +54,8 @@ func TestBackupsOfAnEmptyClusterLeaveTheGoodOne(t *testing.T) {
 	m = process.NewMember(t, "restored", "--log-level", "debug")
 	shell.run("cairn restore " + good + " " + strings.Join(identity(m), " "))
 	m.Start()
-	require.Equal(t, "k\nv\n", shell.run("cairn get k --command-timeout "+patience.String()+
-		" --endpoints "+m.URL()))
+	require.Equal(t, "k\nv\n", shell.run("cairn get k --command-timeout "+
+		testtime.Patience.String()+" --endpoints "+m.URL()))
 	_, restored := backUp("05")
 	require.Equal(t, []string{empty, restored}, files())
 }

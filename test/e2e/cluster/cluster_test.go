@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -31,7 +32,7 @@ func TestLeaderIsKilledUnderLoad(t *testing.T) {
 		lead.Kill()
 		l.GoesOn(5, all...)
 		lead.Start()
-		_, err := lead.Connect().Get(within(t, patience), "any") // it follows the new leader
+		_, err := lead.Connect().Get(testtime.Context(t), "any") // it follows the new leader
 		require.NoError(t, err)
 	}
 	l.Finish(workload.Etcd(g.Connect()))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/damage"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A member whose data differs is reported by an alarm, and answers no requests. The others
@@ -24,7 +25,7 @@ func TestCorruptMemberIsNamedAndHeals(t *testing.T) {
 	g := process.NewGroup(t, 3)
 	c := g.Connect()
 	for i := range 200 {
-		_, err := c.Put(within(t, patience), fmt.Sprint("k", i), fmt.Sprintf("value-%d-", i))
+		_, err := c.Put(testtime.Context(t), fmt.Sprint("k", i), fmt.Sprintf("value-%d-", i))
 		require.NoError(t, err)
 	}
 	bad := g.Followers()[0]
@@ -35,18 +36,18 @@ func TestCorruptMemberIsNamedAndHeals(t *testing.T) {
 	damage.Value(t, bad, "value-77-")
 	bad.Start()
 	wc := g.Connect(well...)
-	require.Eventually(t, func() bool {
-		r, err := wc.AlarmList(within(t, patience))
+	testtime.Until(t, "the alarm", func() bool {
+		r, err := wc.AlarmList(testtime.Context(t))
 		return err == nil && len(r.Alarms) == 1 && r.Alarms[0].MemberID == id
-	}, patience, 100*time.Millisecond, "nobody is named: %s", bad.Out)
-	_, err := wc.Put(within(t, patience), "goes", "on")
+	})
+	_, err := wc.Put(testtime.Context(t), "goes", "on")
 	require.NoError(t, err)
 	bc := g.Connect(bad)
-	require.Eventually(t, func() bool {
-		_, err := bc.Get(within(t, time.Second), "k77", clientv3.WithSerializable())
+	testtime.Until(t, "the refusal of reads", func() bool {
+		_, err := bc.Get(process.Within(t, time.Second), "k77", clientv3.WithSerializable())
 		return err != nil && bytes.Contains([]byte(err.Error()), []byte("corrupt cluster"))
-	}, patience, 100*time.Millisecond)
-	_, err = bc.Put(within(t, patience), "k", "v")
+	})
+	_, err = bc.Put(testtime.Context(t), "k", "v")
 	require.ErrorContains(t, err, "corrupt cluster")
 
 	out, err := exec.Command(process.Binary, "doctor", "--endpoints",
@@ -56,13 +57,13 @@ func TestCorruptMemberIsNamedAndHeals(t *testing.T) {
 	out, err = exec.Command(process.Binary, "ctl", "member", "heal", "--endpoints",
 		bad.URL()).CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	r, err := wc.AlarmList(within(t, patience))
+	r, err := wc.AlarmList(testtime.Context(t))
 	require.NoError(t, err)
 	require.Empty(t, r.Alarms)
-	got, err := bc.Get(within(t, patience), "k77")
+	got, err := bc.Get(testtime.Context(t), "k77")
 	require.NoError(t, err)
 	require.Equal(t, "value-77-", string(got.Kvs[0].Value))
-	_, err = bc.Put(within(t, patience), "k", "v")
+	_, err = bc.Put(testtime.Context(t), "k", "v")
 	require.NoError(t, err)
 	g.Agree()
 	bad.Kill()
@@ -79,7 +80,7 @@ func TestCorruptionIsFoundByCompaction(t *testing.T) {
 	g := process.NewGroup(t, 3, "--compact-hash-check-time", "1s", "--feature-gates", "InitialCorruptCheck=false")
 	c := g.Connect()
 	for i := range 50 {
-		_, err := c.Put(within(t, patience), fmt.Sprint("k", i), fmt.Sprintf("value-%d-", i))
+		_, err := c.Put(testtime.Context(t), fmt.Sprint("k", i), fmt.Sprintf("value-%d-", i))
 		require.NoError(t, err)
 	}
 	g.Agree()
@@ -90,15 +91,15 @@ func TestCorruptionIsFoundByCompaction(t *testing.T) {
 	lead := g.Leader()
 	bad.Launch()
 	bad.Await()
-	al, err := g.Connect(lead).AlarmList(within(t, patience))
+	al, err := g.Connect(lead).AlarmList(testtime.Context(t))
 	require.NoError(t, err)
 	require.Empty(t, al.Alarms)
-	r, err := c.Get(within(t, patience), "k1")
+	r, err := c.Get(testtime.Context(t), "k1")
 	require.NoError(t, err)
-	_, err = g.Connect(lead).Compact(within(t, patience), r.Header.Revision)
+	_, err = g.Connect(lead).Compact(testtime.Context(t), r.Header.Revision)
 	require.NoError(t, err)
-	require.Eventually(t, func() bool {
-		r, err := g.Connect(lead).AlarmList(within(t, patience))
+	testtime.Until(t, "the alarm", func() bool {
+		r, err := g.Connect(lead).AlarmList(testtime.Context(t))
 		return err == nil && len(r.Alarms) == 1 && r.Alarms[0].MemberID == id
-	}, patience, 200*time.Millisecond)
+	})
 }

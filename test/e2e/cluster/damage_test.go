@@ -10,9 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -20,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // victimKey and victimValue do not compress, so a test finds them in the tables.
@@ -31,28 +30,22 @@ func noise(seed byte, n int) string {
 	return string(b)
 }
 
-func awaitLogged(t *testing.T, m *process.Member, text string) {
-	t.Helper()
-	require.Eventually(t, func() bool { return strings.Contains(m.Out.String(), text) },
-		patience, 20*time.Millisecond, "no %q in %s", text, m.Out)
-}
-
 // withSavedIndex returns members whose next start does not read the record of victimKey.
 func withSavedIndex(t *testing.T, n int) *process.Group {
 	g := process.NewGroup(t, n, "--max-txn-ops", "10000", "--log-level", "debug")
 	c := g.Connect()
-	_, err := c.Put(within(t, patience), victimKey, victimValue)
+	_, err := c.Put(testtime.Context(t), victimKey, victimValue)
 	require.NoError(t, err)
 	for i := range 6 {
 		var puts []clientv3.Op
 		for j := range 9000 {
 			puts = append(puts, clientv3.OpPut(fmt.Sprint("k", i, j), "v"))
 		}
-		_, err := c.Txn(within(t, patience)).Then(puts...).Commit()
+		_, err := c.Txn(testtime.Context(t)).Then(puts...).Commit()
 		require.NoError(t, err)
 	}
 	for _, m := range g.Members {
-		awaitLogged(t, m, "saved the index")
+		m.Out.Await(t, "saved the index")
 	}
 	return g
 }
@@ -73,7 +66,7 @@ func restartDamaged(t *testing.T, m *process.Member, record bool) {
 	}
 	require.Contains(t, verifyData(m), "checksum mismatch")
 	m.Launch()
-	awaitLogged(t, m, "ready to serve client requests")
+	m.Out.Await(t, "ready to serve client requests")
 }
 
 // verifyData returns the faults that `cairn verify` finds.
@@ -87,14 +80,14 @@ func verifyData(m *process.Member) string {
 
 func awaitAlarms(t *testing.T, c *clientv3.Client, n int) {
 	t.Helper()
-	require.Eventually(t, func() bool {
-		r, err := c.AlarmList(within(t, patience))
+	testtime.Until(t, "the alarms", func() bool {
+		r, err := c.AlarmList(testtime.Context(t))
 		return err == nil && len(r.Alarms) == n
-	}, patience, 50*time.Millisecond)
+	})
 }
 
 func swapVictim(t *testing.T, c *clientv3.Client) error {
-	_, err := c.Txn(within(t, patience)).
+	_, err := c.Txn(testtime.Context(t)).
 		If(clientv3.Compare(clientv3.Value(victimKey), "=", victimValue)).
 		Then(clientv3.OpPut(victimKey, "new")).Commit()
 	return err
@@ -108,29 +101,29 @@ func TestADamagedRecordIsHealed(t *testing.T) {
 			bad := g.Followers()[0]
 			well := g.Connect(g.Others(bad)...)
 			restartDamaged(t, bad, true)
-			awaitLogged(t, bad, "the database is damaged")
+			bad.Out.Await(t, "the database is damaged")
 			awaitAlarms(t, well, 1)
 			if name == "answer" {
-				_, err := well.Put(within(t, patience), victimKey, "new", clientv3.WithPrevKV())
+				_, err := well.Put(testtime.Context(t), victimKey, "new", clientv3.WithPrevKV())
 				require.NoError(t, err)
 			} else {
 				require.NoError(t, swapVictim(t, well))
-				awaitLogged(t, bad, `"halted":true`)
+				bad.Out.Await(t, `"halted":true`)
 			}
 			if name == "compare in a replay" {
 				bad.Stop()
 				bad.Launch()
-				awaitLogged(t, bad, "ready to serve client requests")
-				awaitLogged(t, bad, `"halted":true`)
+				bad.Out.Await(t, "ready to serve client requests")
+				bad.Out.Await(t, `"halted":true`)
 			}
-			_, err := well.Put(within(t, patience), "goes", "on")
+			_, err := well.Put(testtime.Context(t), "goes", "on")
 			require.NoError(t, err)
 
 			out, err := exec.Command(process.Binary, "member", "heal", "--endpoints",
 				bad.URL()).CombinedOutput()
 			require.NoError(t, err, "%s %s", out, bad.Out)
 			awaitAlarms(t, well, 0)
-			r, err := bad.Connect().Put(within(t, patience), victimKey, "", clientv3.WithPrevKV())
+			r, err := bad.Connect().Put(testtime.Context(t), victimKey, "", clientv3.WithPrevKV())
 			require.NoError(t, err)
 			require.Equal(t, "new", string(r.PrevKv.Value))
 			bad.Kill()
@@ -148,22 +141,22 @@ func TestADamagedSingleMemberStarts(t *testing.T) {
 		restartDamaged(t, m, true)
 		c := m.Connect()
 		awaitAlarms(t, c, 1)
-		_, err := c.Get(within(t, patience), victimKey)
+		_, err := c.Get(testtime.Context(t), victimKey)
 		require.Equal(t, codes.DataLoss, status.Code(err), err)
 		require.NotContains(t, err.Error(), m.Dir)
-		_, err = c.AlarmDisarm(within(t, patience), &clientv3.AlarmMember{})
+		_, err = c.AlarmDisarm(testtime.Context(t), &clientv3.AlarmMember{})
 		require.NoError(t, err)
 		if compare {
 			require.Error(t, swapVictim(t, c))
-			awaitLogged(t, m, `"halted":true`)
+			m.Out.Await(t, `"halted":true`)
 		} else {
-			_, err = c.Put(within(t, patience), victimKey, "new", clientv3.WithPrevKV())
+			_, err = c.Put(testtime.Context(t), victimKey, "new", clientv3.WithPrevKV())
 			require.ErrorContains(t, err, "this request was executed")
 		}
 		m.Kill()
 		m.Launch()
-		awaitLogged(t, m, "ready to serve client requests")
-		r, err := m.Connect().Get(within(t, patience), "k5 1", clientv3.WithSerializable())
+		m.Out.Await(t, "ready to serve client requests")
+		r, err := m.Connect().Get(testtime.Context(t), "k5 1", clientv3.WithSerializable())
 		require.NoError(t, err)
 		require.Len(t, r.Kvs, 1)
 	}
@@ -179,9 +172,9 @@ func TestTheDataOfADamagedSingleMemberAreSaved(t *testing.T) {
 		return string(out), err
 	}
 	c := m.Connect()
-	_, err := c.Put(within(t, patience), victimKey, victimValue)
+	_, err := c.Put(testtime.Context(t), victimKey, victimValue)
 	require.NoError(t, err)
-	_, err = c.Defragment(within(t, patience), m.URL()) // it writes the tables
+	_, err = c.Defragment(testtime.Context(t), m.URL()) // it writes the tables
 	require.NoError(t, err)
 	tables, err := filepath.Glob(filepath.Join(m.Dir, "member", "db", "*.sst"))
 	require.NoError(t, err)
@@ -208,7 +201,7 @@ func TestTheDataOfADamagedSingleMemberAreSaved(t *testing.T) {
 	fresh := process.NewGroup(t, 1).Members[0]
 	out, err = shell("cairn load --overwrite rescued.jsonl --endpoints " + fresh.URL())
 	require.NoError(t, err, out)
-	r, err := fresh.Connect().Get(within(t, patience), victimKey)
+	r, err := fresh.Connect().Get(testtime.Context(t), victimKey)
 	require.NoError(t, err)
 	require.Equal(t, victimValue, string(r.Kvs[0].Value))
 }
@@ -217,10 +210,10 @@ func TestADamagedSavedIndexIsMadeAnew(t *testing.T) {
 	t.Parallel()
 	m := withSavedIndex(t, 1).Members[0]
 	restartDamaged(t, m, false)
-	awaitLogged(t, m, "the saved index is damaged")
-	awaitLogged(t, m, "saved the index")
+	m.Out.Await(t, "the saved index is damaged")
+	m.Out.Await(t, "saved the index")
 	c := m.Connect()
-	_, err := c.Defragment(within(t, patience), m.URL())
+	_, err := c.Defragment(testtime.Context(t), m.URL())
 	require.NoError(t, err)
 	require.NoError(t, swapVictim(t, c))
 	awaitAlarms(t, c, 0)

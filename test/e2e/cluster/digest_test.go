@@ -4,12 +4,12 @@ package cluster
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A member loses one record that is no v3 key. The members name it, and a heal repairs it.
@@ -27,7 +28,7 @@ func TestAllReplicatedStateIsCompared(t *testing.T) {
 	good, bad := g.Members[0], g.Members[2]
 	ctl := func(m *process.Member, args ...string) string {
 		return run(t, append([]string{"ctl", "--endpoints", m.URL(), "--command-timeout",
-			process.Patience.String()}, args...)...)
+			testtime.Patience.String()}, args...)...)
 	}
 	code, _ := v2(t, http.MethodPut, good.URL()+"/v2/keys/lost", "value=v")
 	require.Equal(t, http.StatusCreated, code)
@@ -59,10 +60,10 @@ func TestAllReplicatedStateIsCompared(t *testing.T) {
 		require.NoError(t, eng.Close())
 
 		bad.Start()
-		require.Eventually(t, func() bool {
+		testtime.Until(t, fmt.Sprint("the alarm for ", space.Bucket()), func() bool {
 			r, err := c.AlarmList(t.Context())
 			return err == nil && len(r.Alarms) == 1 && r.Alarms[0].MemberID == id
-		}, process.Patience, 50*time.Millisecond, "%s differs without an alarm", space.Bucket())
+		})
 		ctl(bad, "member", "heal")
 		require.Empty(t, ctl(good, "alarm", "list"))
 	}
@@ -74,13 +75,13 @@ func TestOthersGoOnWithoutACorruptMember(t *testing.T) {
 	bad := g.Followers()[0]
 	good := g.Others(bad)[0]
 	id, c := g.Status(bad).Header.MemberId, g.Connect(good)
-	ctx := process.Within(t, process.Patience)
+	ctx := testtime.Context(t)
 	_, err := pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{
 		Action: pb.AlarmRequest_ACTIVATE, MemberID: id, Alarm: pb.AlarmType_CORRUPT})
 	require.NoError(t, err)
 	g.Agree()
 	for _, probe := range []string{"/readyz", "/health"} {
-		soon(t, probe+" of a member without the alarm", func() bool {
+		testtime.Until(t, probe+" of a member without the alarm", func() bool {
 			code, _ := v2(t, http.MethodGet, good.URL()+probe, "")
 			return code == http.StatusOK
 		})
@@ -89,8 +90,8 @@ func TestOthersGoOnWithoutACorruptMember(t *testing.T) {
 	}
 	_, err = c.MemberRemove(ctx, id)
 	require.NoError(t, err)
-	require.Eventually(t, func() bool {
+	testtime.UntilNoError(t, "the end of the alarm", func() error {
 		_, err := c.Put(ctx, "k", "v")
-		return err == nil
-	}, process.Patience, 50*time.Millisecond, "the alarm outlasts its member")
+		return err
+	})
 }

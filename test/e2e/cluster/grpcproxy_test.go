@@ -12,7 +12,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -23,6 +22,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // startProxy starts "cairn COMMAND start" in front of members, and returns its address. It must end
@@ -48,16 +48,16 @@ func startProxy(t *testing.T, command string, members []*process.Member, flags .
 			t.Errorf("cairn %s: %v: %s", command, err, out)
 		}
 	})
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the proxy", func() bool {
 		return strings.Contains(out.String(), "ready to proxy") ||
 			strings.Contains(out.String(), "started gRPC proxy")
-	}, patience, time.Millisecond, "%s", out)
+	})
 	return addr
 }
 
 func dialProxy(t *testing.T, addr string, change ...func(*clientv3.Config)) *clientv3.Client {
 	t.Helper()
-	cfg := clientv3.Config{Endpoints: []string{addr}, DialTimeout: patience}
+	cfg := clientv3.Config{Endpoints: []string{addr}, DialTimeout: testtime.Patience}
 	for _, f := range change {
 		f(&cfg)
 	}
@@ -75,7 +75,7 @@ func TestGateway(t *testing.T) {
 	for _, m := range g.Members {
 		m.Kill()
 		c := dialProxy(t, addr)
-		_, err := c.Put(within(t, patience), "k", m.Name)
+		_, err := c.Put(testtime.Context(t), "k", m.Name)
 		require.NoError(t, err)
 		m.Start()
 	}
@@ -90,7 +90,7 @@ func TestGRPCProxy(t *testing.T) {
 	c := dialProxy(t, addr)
 
 	t.Run("answers", func(t *testing.T) {
-		ctx := within(t, patience)
+		ctx := testtime.Context(t)
 		put := clientv3.OpPut("a/1", "x", clientv3.WithPrevKV())
 		exists := []clientv3.Cmp{clientv3.Compare(clientv3.Version("a/1"), ">", 0)}
 		txn := clientv3.OpTxn(exists, []clientv3.Op{clientv3.OpGet("a/1"),
@@ -124,7 +124,7 @@ func TestGRPCProxy(t *testing.T) {
 	t.Run("watches", func(t *testing.T) { testSharedWatches(t, c, direct, addr) })
 	t.Run("slow client", func(t *testing.T) { testSlowClient(t, c, direct) })
 	t.Run("watch errors", func(t *testing.T) {
-		ctx := within(t, patience)
+		ctx := testtime.Context(t)
 		now, err := c.Put(ctx, "w", "1")
 		require.NoError(t, err)
 		_, err = c.Compact(ctx, now.Header.Revision)
@@ -134,7 +134,7 @@ func TestGRPCProxy(t *testing.T) {
 		require.ErrorIs(t, resp.Err(), rpctypes.ErrCompacted)
 	})
 	t.Run("progress", func(t *testing.T) {
-		ctx := within(t, patience)
+		ctx := testtime.Context(t)
 		w := c.Watch(ctx, "p", clientv3.WithCreatedNotify())
 		require.True(t, (<-w).Created)
 		now, err := direct.Put(ctx, "other", "1")
@@ -145,7 +145,7 @@ func TestGRPCProxy(t *testing.T) {
 		require.GreaterOrEqual(t, resp.Header.Revision, now.Header.Revision)
 	})
 	t.Run("leases", func(t *testing.T) {
-		ctx := within(t, patience)
+		ctx := testtime.Context(t)
 		var sessions []*concurrency.Session
 		for range 5 {
 			s, err := concurrency.NewSession(dialProxy(t, addr), concurrency.WithTTL(60))
@@ -171,15 +171,15 @@ func TestGRPCProxy(t *testing.T) {
 				"--resolver-ttl", "60")
 			want, last = append(want, addr), dialProxy(t, addr)
 		}
-		require.Eventually(t, func() bool {
-			list, err := last.MemberList(within(t, patience))
+		testtime.Until(t, "the list of proxies", func() bool {
+			list, err := last.MemberList(testtime.Context(t))
 			require.NoError(t, err)
 			got = nil
 			for _, m := range list.Members {
 				got = append(got, m.ClientURLs...)
 			}
 			return len(got) == len(want)
-		}, patience, time.Millisecond)
+		})
 		require.ElementsMatch(t, want, got)
 	})
 	t.Run("pages", func(t *testing.T) {
@@ -207,7 +207,7 @@ func page(t *testing.T, url string) string {
 // once, although most of them share one watch of the cluster.
 func testSharedWatches(t *testing.T, c, direct *clientv3.Client, addr string) {
 	const writes, watches = 300, 20
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	first, err := direct.Put(ctx, "s", "0")
 	require.NoError(t, err)
 	var all sync.WaitGroup
@@ -260,7 +260,7 @@ func testSharedWatches(t *testing.T, c, direct *clientv3.Client, addr string) {
 // testSlowClient has a client that does not read while the others do. It misses nothing.
 func testSlowClient(t *testing.T, c, direct *clientv3.Client) {
 	const writes = 300
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	slow, err := pb.NewWatchClient(c.ActiveConnection()).Watch(ctx)
 	require.NoError(t, err)
 	require.NoError(t, slow.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
@@ -286,7 +286,7 @@ func testSlowClient(t *testing.T, c, direct *clientv3.Client) {
 }
 
 func testNamespace(t *testing.T, direct *clientv3.Client, members []*process.Member) {
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	c := dialProxy(t, startProxy(t, "grpc-proxy", members, "--namespace", "ns/"))
 	changes := c.Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithPrevKV())
 	lease, err := c.Grant(ctx, 60)
@@ -331,7 +331,7 @@ func testNamespace(t *testing.T, direct *clientv3.Client, members []*process.Mem
 func TestGRPCProxyKeepsUsersApart(t *testing.T) {
 	t.Parallel()
 	m := process.StartSingle(t)
-	direct, ctx := m.Connect(), within(t, patience)
+	direct, ctx := m.Connect(), testtime.Context(t)
 	for _, user := range []string{"root", "reader", "nobody"} {
 		_, err := direct.UserAdd(ctx, user, "pw")
 		require.NoError(t, err)
@@ -382,7 +382,7 @@ func TestV2ProxyServesV3(t *testing.T) {
 	initial := "default=" + m.PeerURL()
 	proxy := process.NewMember(t, "p", "--proxy", "on", "--initial-cluster", initial)
 	proxy.Start()
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	_, err := proxy.Connect().Put(ctx, "k", "v")
 	require.NoError(t, err)
 	resp, err := http.Post(proxy.URL()+"/v3/kv/range", "application/json", //nolint:noctx // a test

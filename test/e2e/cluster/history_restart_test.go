@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestHistoryAfterARestart(t *testing.T) {
@@ -20,7 +21,7 @@ func TestHistoryAfterARestart(t *testing.T) {
 	} {
 		cairn := func(args ...string) string {
 			return run(t, append(args, "--endpoints", m.URL(), "--command-timeout",
-				patience.String())...)
+				testtime.Patience.String())...)
 		}
 		m.Start()
 		cairn("ctl", "user", "add", "root:secret")

@@ -6,13 +6,13 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestInspectAsksAllMembers: one member tells what the others know, and says who does not answer.
@@ -27,7 +27,7 @@ func TestInspectAsksAllMembers(t *testing.T) {
 		g.Members = append(g.Members, m)
 	}
 	g.Start()
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	var lease clientv3.LeaseID
 	for _, m := range g.Members {
 		c := g.Connect(m)
@@ -81,20 +81,21 @@ func TestInspectAsksAllMembers(t *testing.T) {
 	require.Len(t, a.Lines, 2)
 	require.Equal(t, []string{"c"}, a.Without)
 
-	require.Eventually(t, func() bool { // members measure it now and then
+	testtime.Until(t, "round trips", func() bool {
+		// members measure it now and then
 		r, err := i.Cluster(ctx, &inspectpb.ClusterRequest{})
 		require.NoError(t, err)
 		return !slices.ContainsFunc(r.Members, func(m *inspectpb.Member) bool {
 			return !m.Leader && m.LeaderRtt == 0
 		})
-	}, patience, 100*time.Millisecond)
+	})
 
 	dead := g.Followers()[1]
 	dead.Kill()
 	w, err = i.Watchers(ctx, &inspectpb.WatchersRequest{Key: []byte("k")})
 	require.NoError(t, err)
 	require.Equal(t, []string{dead.Name}, w.Missing)
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the finding", func() bool {
 		r, err := i.Cluster(ctx, &inspectpb.ClusterRequest{})
 		require.NoError(t, err)
 		for _, f := range r.Findings {
@@ -103,5 +104,5 @@ func TestInspectAsksAllMembers(t *testing.T) {
 			}
 		}
 		return false
-	}, patience, 100*time.Millisecond)
+	})
 }

@@ -10,18 +10,19 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestRenewalsOfOneStream: a client sends many renewals, and does not wait for their answers.
 func TestRenewalsOfOneStream(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3, "--redirect-clients=false") // this client opens no second stream
-	lease, err := g.Connect().Grant(within(t, patience), 600)
+	lease, err := g.Connect().Grant(testtime.Context(t), 600)
 	require.NoError(t, err)
 	ids, ttls := []int64{int64(lease.ID), 1}, []int64{600, 0}
 	for _, m := range g.Members {
 		leases := pb.NewLeaseClient(g.Connect(m).ActiveConnection())
-		st, err := leases.LeaseKeepAlive(within(t, patience))
+		st, err := leases.LeaseKeepAlive(testtime.Context(t))
 		require.NoError(t, err)
 		for i := range 2500 {
 			require.NoError(t, st.Send(&pb.LeaseKeepAliveRequest{ID: ids[i%2]}))

@@ -5,7 +5,6 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestQuotasInACluster: a quota holds at every member, also at one that gets a snapshot later, and
@@ -25,30 +25,32 @@ func TestQuotasInACluster(t *testing.T) {
 	g := process.NewGroup(t, 3, "--snapshot-catchup-entries", "20")
 	c := g.Connect()
 	own := func(m *process.Member) *client.Client {
-		o, err := client.New(client.Config{Endpoints: []string{m.URL()}, DialTimeout: patience})
+		o, err := client.New(client.Config{Endpoints: []string{m.URL()},
+			DialTimeout: testtime.Patience})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = o.Close() })
 		return o
 	}
 	app := client.LimitTarget{Kind: client.LimitPrefix, Name: []byte("app/")}
-	require.Eventually(t, func() bool { // fails until all members have connected
-		err := own(g.Members[0]).LimitSet(within(t, patience), client.Limit{LimitTarget: app,
+	testtime.Until(t, "the limit", func() bool {
+		// fails until all members have connected
+		err := own(g.Members[0]).LimitSet(testtime.Context(t), client.Limit{LimitTarget: app,
 			MaxKeys: 3, MaxBytes: 40})
 		return err == nil || status.Code(err) != codes.FailedPrecondition
-	}, patience, 50*time.Millisecond)
+	})
 	for i := range 3 {
-		_, err := g.Connect(g.Members[i]).Put(within(t, patience), fmt.Sprint("app/", i), "v")
+		_, err := g.Connect(g.Members[i]).Put(testtime.Context(t), fmt.Sprint("app/", i), "v")
 		require.NoError(t, err)
 	}
 	full := func(ms ...*process.Member) {
 		t.Helper()
 		for _, m := range ms {
-			_, err := g.Connect(m).Put(within(t, patience), "app/x", "v")
+			_, err := g.Connect(m).Put(testtime.Context(t), "app/x", "v")
 			require.Equal(t, codes.ResourceExhausted, status.Code(err), m.Name)
 			require.ErrorContains(t, err, `cairn: quota of prefix "app/" is 3 keys, and there would be 4`)
-			_, err = g.Connect(m).Put(within(t, patience), "app/1", "a value that is far too long")
+			_, err = g.Connect(m).Put(testtime.Context(t), "app/1", "a value that is far too long")
 			require.ErrorContains(t, err, `cairn: quota of prefix "app/" is 40 bytes, and there would be`)
-			list, err := own(m).LimitList(within(t, patience))
+			list, err := own(m).LimitList(testtime.Context(t))
 			require.NoError(t, err)
 			require.Equal(t, []client.LimitStatus{{Limit: client.Limit{LimitTarget: app, MaxKeys: 3,
 				MaxBytes: 40}, Keys: 3, Bytes: 18}}, list.Limits)
@@ -57,20 +59,21 @@ func TestQuotasInACluster(t *testing.T) {
 	full(g.Members...)
 	// If a client deletes keys through one member, the quota has space again at all members.
 	for i := range 9 {
-		_, err := g.Connect(g.Members[i%3]).Delete(within(t, patience), "app/0")
+		_, err := g.Connect(g.Members[i%3]).Delete(testtime.Context(t), "app/0")
 		require.NoError(t, err)
-		_, err = g.Connect(g.Members[(i+1)%3]).Put(within(t, patience), "app/0", "v")
+		_, err = g.Connect(g.Members[(i+1)%3]).Put(testtime.Context(t), "app/0", "v")
 		require.NoError(t, err)
 	}
 	for i := range 200 {
-		_, err := c.Put(within(t, patience), "k", fmt.Sprint(i))
+		_, err := c.Put(testtime.Context(t), "k", fmt.Sprint(i))
 		require.NoError(t, err)
 	}
 	d := process.NewMember(t, "d", "--snapshot-catchup-entries", "20")
-	require.Eventually(t, func() bool { // fails until the members have been connected for a while
-		_, err := c.MemberAdd(within(t, patience), []string{d.PeerURL()})
-		return err == nil
-	}, patience, 200*time.Millisecond)
+	testtime.UntilNoError(t, "the new member", func() error {
+		// fails until the members have been connected for a while
+		_, err := c.MemberAdd(testtime.Context(t), []string{d.PeerURL()})
+		return err
+	})
 	d.Start("--initial-cluster-state", "existing", "--initial-cluster", g.Initial(d))
 	g.Members = append(g.Members, d)
 	full(d)
@@ -79,11 +82,11 @@ func TestQuotasInACluster(t *testing.T) {
 		m.Start()
 	}
 	full(g.Members...)
-	_, err := c.Txn(within(t, patience)).Then(clientv3.OpDelete("app/0"),
+	_, err := c.Txn(testtime.Context(t)).Then(clientv3.OpDelete("app/0"),
 		clientv3.OpPut("app/new", "v")).Commit()
 	require.NoError(t, err)
-	require.NoError(t, own(d).LimitRemove(within(t, patience), app))
-	_, err = c.Put(within(t, patience), "app/x", "v")
+	require.NoError(t, own(d).LimitRemove(testtime.Context(t), app))
+	_, err = c.Put(testtime.Context(t), "app/x", "v")
 	require.NoError(t, err)
 	g.Agree()
 }
@@ -93,7 +96,7 @@ func TestRatesOfUsers(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 1, "--bcrypt-cost", "4")
 	plain := g.Connect()
-	ctx := within(t, 4*patience)
+	ctx := testtime.Context(t)
 	_, err := plain.UserAdd(ctx, "bob", "pw")
 	require.NoError(t, err)
 	for _, u := range []string{"root", "ann", "eve"} {
@@ -106,7 +109,7 @@ func TestRatesOfUsers(t *testing.T) {
 	require.NoError(t, err)
 	as := func(user string) *client.Client {
 		c, err := client.New(client.Config{Endpoints: []string{g.Members[0].URL()},
-			DialTimeout: patience, Username: user, Password: "pw"})
+			DialTimeout: testtime.Patience, Username: user, Password: "pw"})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = c.Close() })
 		return c
@@ -124,7 +127,8 @@ func TestRatesOfUsers(t *testing.T) {
 		},
 		"grant": func(c *client.Client) error { _, err := c.Grant(ctx, 60); return err },
 	} {
-		require.Eventually(t, func() bool { // the test machine may be slow
+		testtime.Until(t, "a refusal: "+name, func() bool {
+			// the test machine may be slow
 			for range 20 {
 				if err := write(ann); err != nil {
 					require.Equal(t, codes.ResourceExhausted, status.Code(err), name)
@@ -133,7 +137,7 @@ func TestRatesOfUsers(t *testing.T) {
 				}
 			}
 			return false
-		}, patience, time.Millisecond, name)
+		})
 	}
 	for range 20 {
 		_, err := ann.Get(ctx, "k")

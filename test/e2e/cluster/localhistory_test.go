@@ -9,23 +9,23 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestLocalHistoryAfterACrashAHealAndARestore(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3, "--history-keep", "1h", "--log-level", "debug")
 	for _, m := range g.Members { // a new cluster may serve before its founding has ended
-		awaitLogged(t, m, "the data have a history")
+		m.Out.Await(t, "the data have a history")
 	}
 	leader := g.Leader()
 	absent, healed := g.Others(leader)[0], g.Others(leader)[1]
 	at := func(m *process.Member, args ...string) []string {
-		return append(args, "--endpoints", m.URL(), "--command-timeout", patience.String())
+		return append(args, "--endpoints", m.URL(), "--command-timeout", testtime.Patience.String())
 	}
 	run(t, at(leader, "put", "k", "old")...)
 	backup := filepath.Join(t.TempDir(), "backup")
@@ -40,11 +40,12 @@ func TestLocalHistoryAfterACrashAHealAndARestore(t *testing.T) {
 		require.Contains(t, run(t, at(m, undo...)...), "1 key to bring back")
 	}
 	require.Regexp(t, "\n- +3 .* deleted k", run(t, at(absent, "history", "k")...), "it was down")
-	require.Eventually(t, func() bool { // a member notes its revision each second
+	testtime.Until(t, "the revision", func() bool {
+		// a member notes its revision each second
 		out, _ := exec.Command(process.Binary,
 			at(leader, "undo", "k", "--at", "0s")...).CombinedOutput()
 		return strings.Contains(string(out), "the cluster had rev:3")
-	}, patience, 200*time.Millisecond)
+	})
 
 	run(t, at(healed, "member", "heal")...)
 	require.Contains(t, refused(t, at(healed, undo...)...), "a heal has replaced its data")

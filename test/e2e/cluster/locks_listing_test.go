@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestListingsOfLocksAndServices(t *testing.T) {
@@ -19,7 +20,7 @@ func TestListingsOfLocksAndServices(t *testing.T) {
 	m := startGuarded(t)
 	m.addUser(t, "shop")
 	m.enable(t)
-	ctx, ok := within(t, patience), succeeds(t)
+	ctx, ok := testtime.Context(t), succeeds(t)
 	s, err := concurrency.NewSession(m.root, concurrency.WithTTL(600))
 	require.NoError(t, err)
 	ok(m.root.KeepAliveOnce(ctx, s.Lease()))
@@ -41,8 +42,8 @@ func TestListingsOfLocksAndServices(t *testing.T) {
 	} {
 		for _, addr := range []string{m.Client, m.proxy} {
 			out, _ := exec.CommandContext(ctx, process.Binary, c.command, c.arg, "--user",
-				c.user+":pw", "--endpoints", addr, "--dial-timeout", patience.String(),
-				"--command-timeout", patience.String()).CombinedOutput()
+				c.user+":pw", "--endpoints", addr, "--dial-timeout", testtime.Patience.String(),
+				"--command-timeout", testtime.Patience.String()).CombinedOutput()
 			require.Regexp(t, c.want, string(out))
 		}
 	}

@@ -12,23 +12,23 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func putOrder(g *process.Group, value string) {
 	g.T.Helper()
-	_, err := g.Connect(g.Leader()).Put(process.Within(g.T, process.Patience), "order", value)
+	_, err := g.Connect(g.Leader()).Put(testtime.Context(g.T), "order", value)
 	require.NoError(g.T, err)
 }
 
 func requireOrder(g *process.Group, want string, on ...*process.Member) {
 	g.T.Helper()
 	for _, m := range on {
-		r, err := g.Connect(m).Get(process.Within(g.T, process.Patience), "order")
+		r, err := g.Connect(m).Get(testtime.Context(g.T), "order")
 		require.NoError(g.T, err)
 		require.Len(g.T, r.Kvs, 1)
 		require.Equal(g.T, want, string(r.Kvs[0].Value))
@@ -65,17 +65,11 @@ func refusesUnchanged(m *process.Member, want string, flags ...string) {
 	require.Equal(m.T, before, sums())
 }
 
-func awaitText(t testing.TB, out *process.Output, text string) {
-	t.Helper()
-	require.Eventually(t, func() bool { return strings.Contains(out.String(), text) },
-		process.Patience, 20*time.Millisecond, "no %q in %s", text, out)
-}
-
 // endsWhenWitnessStarts starts a member alone, and then another one that knows its past.
 func endsWhenWitnessStarts(g *process.Group, lost, witness *process.Member) {
 	g.T.Helper()
 	lost.Launch("--initial-cluster", g.Initial())
-	awaitText(g.T, lost.Out, "opened data directory")
+	lost.Out.Await(g.T, "opened data directory")
 	witness.Launch()
 	lost.AwaitEnd()
 	require.Equal(g.T, 1, lost.Cmd.ProcessState.ExitCode(), "%s", lost.Out)
@@ -105,12 +99,12 @@ func TestWipedMemberEndsWithTheCommandThatReplacesIt(t *testing.T) {
 
 	complete.Start()
 	printed := regexp.MustCompile(`(?m)^ +cairn (ctl .*)`).FindStringSubmatch(lost.Out.String())[1]
-	replace := exec.CommandContext(process.Within(t, 2*process.Patience), process.Binary,
+	replace := exec.CommandContext(testtime.Context(t), process.Binary,
 		strings.Fields(strings.Replace(printed, "OTHER-MEMBER", complete.URL(), 1))...)
 	out := &process.Output{}
 	replace.Stdout, replace.Stderr = out, out
 	require.NoError(t, replace.Start())
-	awaitText(t, out, "to be started")
+	out.Await(t, "to be started")
 	lost.Start("--initial-cluster", g.Initial(), "--initial-cluster-state", "existing")
 	require.NoError(t, replace.Wait(), "%s", out)
 	g.Agree()
@@ -127,13 +121,13 @@ func TestOlderCopyEndsOrWaits(t *testing.T) {
 	putOrder(g, "open")
 	lost.Start()
 	g.Agree()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the saved progress of another member", func() bool {
 		s := g.Status(lost) // an election adds an entry
 		seen := fmt.Sprintf(`{"member":%d,"term":%d,"index":%d}`, s.Header.MemberId, s.RaftTerm,
 			s.RaftAppliedIndex)
 		b, _ := os.ReadFile(filepath.Join(other.Dir, "member", "progress"))
 		return strings.Contains(string(b), seen)
-	}, process.Patience, 50*time.Millisecond, "a follower saves what it knows of another one")
+	})
 	other.Kill()
 	putOrder(g, "paid")
 	lost.Kill()
@@ -142,9 +136,9 @@ func TestOlderCopyEndsOrWaits(t *testing.T) {
 
 	leader.Kill()
 	lost.Launch()
-	awaitText(t, lost.Out, "opened data directory")
+	lost.Out.Await(t, "opened data directory")
 	other.Launch()
-	awaitText(t, lost.Out, "waits without a vote") // the two lack the last write
+	lost.Out.Await(t, "waits without a vote") // the two lack the last write
 	out, _ := exec.Command(process.Binary, "doctor", "--endpoints", lost.URL()).CombinedOutput()
 	require.Contains(t, string(out), "does not vote until it has heard "+leader.Name)
 
@@ -196,17 +190,17 @@ initial-advertise-peer-urls: %[4]s
 	g.Members = g.Members[:1]
 	membersAfterStart := func() int {
 		m.Start("--config-file", file)
-		list, err := g.Connect().MemberList(process.Within(t, process.Patience))
+		list, err := g.Connect().MemberList(testtime.Context(t))
 		require.NoError(t, err)
 		return len(list.Members)
 	}
 	require.Equal(t, 1, membersAfterStart())
-	_, err := g.Connect().MemberAddAsLearner(process.Within(t, process.Patience),
+	_, err := g.Connect().MemberAddAsLearner(testtime.Context(t),
 		[]string{"http://" + process.FreeAddr(t)})
 	require.NoError(t, err)
 	m.Kill()
 	require.Equal(t, 2, membersAfterStart(), "the option was left in the file")
-	awaitText(t, m.Out, "ignoring force-new-cluster")
+	m.Out.Await(t, "ignoring force-new-cluster")
 	m.Stop()
 	m.Start()
 	m.Stop()

@@ -16,7 +16,3 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	os.Exit(process.Main(m))
 }
-
-const patience = process.Patience
-
-var within = process.Within

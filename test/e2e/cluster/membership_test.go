@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A member that cannot start says which option to change.
@@ -59,7 +60,7 @@ func TestMembersThatCannotStart(t *testing.T) {
 	lost.Launch("--initial-cluster", g3.Initial())
 	lost.AwaitEnd()
 	require.Contains(t, lost.Out.String(), "has already been bootstrapped")
-	_, err := g3.Connect(g3.Members[:2]...).Put(within(t, patience), "k", "v")
+	_, err := g3.Connect(g3.Members[:2]...).Put(testtime.Context(t), "k", "v")
 	require.NoError(t, err)
 }
 
@@ -74,7 +75,7 @@ func TestMembersFindEachOtherInARegistry(t *testing.T) {
 	early.Launch(flags...)
 	early.AwaitEnd()
 	require.Contains(t, early.Out.String(), "discovery: size key not found")
-	_, err := c.Put(within(t, patience), "/_etcd/registry/tok/_config/size", "3")
+	_, err := c.Put(testtime.Context(t), "/_etcd/registry/tok/_config/size", "3")
 	require.NoError(t, err)
 	g := &process.Group{T: t}
 	for _, name := range []string{"a", "b", "c"} {
@@ -82,10 +83,10 @@ func TestMembersFindEachOtherInARegistry(t *testing.T) {
 	}
 	for i, m := range g.Members {
 		if i == 2 {
-			require.Eventually(t, func() bool {
+			testtime.Until(t, "two registered members", func() bool {
 				r, err := c.Get(t.Context(), "/_etcd/registry/tok/members/", clientv3.WithPrefix())
 				return err == nil && r.Count == 2
-			}, patience, 10*time.Millisecond, "two members do not register")
+			})
 			g.Members[0].Kill() // it starts again before the cluster is complete
 			g.Members[0].Launch(flags...)
 		}
@@ -94,7 +95,7 @@ func TestMembersFindEachOtherInARegistry(t *testing.T) {
 	for _, m := range g.Members {
 		m.Await()
 	}
-	_, err = g.Connect().Put(within(t, patience), "k", "v")
+	_, err = g.Connect().Put(testtime.Context(t), "k", "v")
 	require.NoError(t, err)
 	g.Agree()
 	late := process.NewMember(t, "late")
@@ -124,8 +125,8 @@ func replace(t *testing.T, g *process.Group, old *process.Member, id uint64, nam
 	go func() { ended <- cmd.Wait() }()
 	c := g.Connect(rest[0])
 	var initial []string
-	require.Eventually(t, func() bool {
-		list, err := c.MemberList(within(t, patience))
+	testtime.Until(t, "the learner", func() bool {
+		list, err := c.MemberList(testtime.Context(t))
 		if err != nil {
 			return false
 		}
@@ -144,12 +145,12 @@ func replace(t *testing.T, g *process.Group, old *process.Member, id uint64, nam
 			before(ids)
 		}
 		return learner
-	}, 2*patience, 20*time.Millisecond, "%s", out)
+	})
 	next.Start("--initial-cluster-state", "existing", "--initial-cluster", strings.Join(initial, ","))
 	select {
 	case err := <-ended:
 		require.NoError(t, err, "%s", out)
-	case <-time.After(patience):
+	case <-time.After(testtime.Patience):
 		t.Fatalf("`member replace` does not end: %s", out)
 	}
 	g.Members = append(rest, next)

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestMigrateV2(t *testing.T) {
@@ -39,7 +40,7 @@ func TestMigrateV2(t *testing.T) {
 	}
 	c := m.Connect()
 	count := func() int64 {
-		r, err := c.Get(within(t, patience), "v2/", clientv3.WithPrefix(), clientv3.WithCountOnly())
+		r, err := c.Get(testtime.Context(t), "v2/", clientv3.WithPrefix(), clientv3.WithCountOnly())
 		require.NoError(t, err)
 		return r.Count
 	}
@@ -47,17 +48,17 @@ func TestMigrateV2(t *testing.T) {
 	require.Zero(t, count())
 	require.Contains(t, run(0, "--dir", "/", "--dir", "/app/_secret"), "252 keys copied, 0 existed already, 1 leases")
 	require.EqualValues(t, 252, count())
-	r, err := c.Get(within(t, patience), "v2/short")
+	r, err := c.Get(testtime.Context(t), "v2/short")
 	require.NoError(t, err)
-	lease, err := c.TimeToLive(within(t, patience), clientv3.LeaseID(r.Kvs[0].Lease))
+	lease, err := c.TimeToLive(testtime.Context(t), clientv3.LeaseID(r.Kvs[0].Lease))
 	require.NoError(t, err)
 	process.RequireTTL(t, 600, began, lease.TTL)
 
-	_, err = c.Put(within(t, patience), "v2/app/000", "other")
+	_, err = c.Put(testtime.Context(t), "v2/app/000", "other")
 	require.NoError(t, err)
 	require.Contains(t, run(1), `not copied, because the key exists with another value: "v2/app/000"`)
 	run(0, "--overwrite")
-	r, err = c.Get(within(t, patience), "v2/app/000")
+	r, err = c.Get(testtime.Context(t), "v2/app/000")
 	require.NoError(t, err)
 	require.Equal(t, "v", string(r.Kvs[0].Value))
 	require.Contains(t, run(2, "--nonsense"), "flag provided but not defined")

@@ -5,7 +5,6 @@ package cluster
 import (
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
@@ -14,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestMirrorOfTheV2Keys: the v3 API shows writes of the v2 API in the same order. Clients of the v3
@@ -33,7 +33,7 @@ func TestMirrorOfTheV2Keys(t *testing.T) {
 	put("/app/_hidden", "value=h")
 	put("/dir", "dir=true")
 	c := g.Connect()
-	_, err := c.Put(within(t, patience), "v2x", "not below the prefix")
+	_, err := c.Put(testtime.Context(t), "v2x", "not below the prefix")
 	require.NoError(t, err)
 
 	restart := func(flags ...string) {
@@ -44,14 +44,14 @@ func TestMirrorOfTheV2Keys(t *testing.T) {
 	}
 	restart("--v2-mirror-prefix", "/v2/")
 	count := func(want int64) {
-		require.Eventually(t, func() bool {
-			r, err := c.Get(within(t, patience), "/v2/", clientv3.WithPrefix(),
+		testtime.Until(t, "the mirrored keys", func() bool {
+			r, err := c.Get(testtime.Context(t), "/v2/", clientv3.WithPrefix(),
 				clientv3.WithCountOnly())
 			return err == nil && r.Count == want
-		}, patience, 50*time.Millisecond)
+		})
 	}
 	count(2)
-	w := c.Watch(within(t, 2*patience), "/v2/", clientv3.WithPrefix())
+	w := c.Watch(testtime.Context(t), "/v2/", clientv3.WithPrefix())
 	put("/app/after", "value=2")
 	status1, body := v2(t, http.MethodDelete, g.Members[0].URL()+"/v2/keys/app/before", "")
 	require.Equal(t, http.StatusOK, status1, body)
@@ -70,26 +70,26 @@ func TestMirrorOfTheV2Keys(t *testing.T) {
 
 	for name, err := range map[string]func() error{
 		"put": func() error {
-			_, err := c.Put(within(t, patience), "/v2/x", "y")
+			_, err := c.Put(testtime.Context(t), "/v2/x", "y")
 			return err
 		},
 		"delete": func() error {
-			_, err := c.Delete(within(t, patience), "/v2/app/_hidden")
+			_, err := c.Delete(testtime.Context(t), "/v2/app/_hidden")
 			return err
 		},
 		"delete all": func() error {
-			_, err := c.Delete(within(t, patience), "", clientv3.WithPrefix())
+			_, err := c.Delete(testtime.Context(t), "", clientv3.WithPrefix())
 			return err
 		},
 		"txn": func() error {
-			_, err := c.Txn(within(t, patience)).Then(clientv3.OpPut("a", "b"),
+			_, err := c.Txn(testtime.Context(t)).Then(clientv3.OpPut("a", "b"),
 				clientv3.OpPut("/v2/x", "y")).Commit()
 			return err
 		},
 	} {
 		require.Equal(t, codes.PermissionDenied, status.Code(err()), name)
 	}
-	r, err := c.Get(within(t, patience), "a")
+	r, err := c.Get(testtime.Context(t), "a")
 	require.NoError(t, err)
 	require.Empty(t, r.Kvs, "a part of a rejected transaction was executed")
 
@@ -98,7 +98,7 @@ func TestMirrorOfTheV2Keys(t *testing.T) {
 	count(2)
 	restart("--v2-mirror-prefix=")
 	count(0)
-	_, err = c.Put(within(t, patience), "/v2/x", "y")
+	_, err = c.Put(testtime.Context(t), "/v2/x", "y")
 	require.NoError(t, err)
 	g.Agree()
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestCommandsTakeMembersByName(t *testing.T) {
@@ -33,7 +34,7 @@ func TestCommandsTakeMembersByName(t *testing.T) {
 		id+" updated")
 	require.Contains(t, cairn("member", "remove", "nobody"), "member not found")
 	var out string
-	soon(t, "a leader", func() bool {
+	testtime.Until(t, "a leader", func() bool {
 		out = cairn("move-leader", m.Name)
 		return !strings.Contains(out, "no leader") && !strings.Contains(out, "not leader")
 	})

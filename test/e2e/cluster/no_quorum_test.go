@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestCommandsNameALostQuorum(t *testing.T) {
@@ -28,7 +28,7 @@ func TestCommandsNameALostQuorum(t *testing.T) {
 			left, gone := g.Members[0], g.Members[1:]
 			run := func(program, line string) (string, error) {
 				args := append(strings.Fields(line), "--endpoints", left.URL(), "--user="+user)
-				out, err := exec.CommandContext(within(t, patience), program, args...).
+				out, err := exec.CommandContext(testtime.Context(t), program, args...).
 					CombinedOutput()
 				return string(out), err
 			}
@@ -43,12 +43,12 @@ func TestCommandsNameALostQuorum(t *testing.T) {
 			}
 			// The diagnosis is left out if it takes long, as it may on a busy machine.
 			says := func(line, want string) {
-				require.EventuallyWithT(t, func(c *assert.CollectT) {
+				testtime.UntilNoError(t, line, testtime.Assertions(func(c require.TestingT) {
 					out, err := run(process.Binary, line)
 					assert.Error(c, err)
 					assert.Contains(c, out, want)
 					assert.Contains(c, out, "cairn doctor")
-				}, patience, 100*time.Millisecond, line)
+				}))
 			}
 			const soon = " --command-timeout=300ms --dial-timeout=300ms"
 			for _, line := range []string{"put k v", "get k", "history k", "lease grant 5"} {

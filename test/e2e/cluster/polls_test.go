@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // mostPollMemory is the memory that a member may use with 10,000 long polls, in bytes.
@@ -49,7 +50,7 @@ func TestTenThousandPolls(t *testing.T) {
 			return err
 		}
 		conns[i] = c
-		if err := c.SetDeadline(time.Now().Add(2 * patience)); err != nil {
+		if err := c.SetDeadline(time.Now().Add(testtime.Patience)); err != nil {
 			return err
 		}
 		if _, err = io.WriteString(c, "GET /v2/keys/polled?wait=true&recursive=true HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil {

@@ -15,12 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // v2 sends a request of the v2 API and returns status and body.
 func v2(t testing.TB, method, u, form string) (int, string) {
 	t.Helper()
-	q, err := http.NewRequestWithContext(within(t, patience), method, u, strings.NewReader(form))
+	q, err := http.NewRequestWithContext(testtime.Context(t), method, u, strings.NewReader(form))
 	require.NoError(t, err)
 	q.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	resp, err := http.DefaultClient.Do(q)

@@ -5,7 +5,6 @@ package cluster
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -13,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/cairn-kv/cairn/internal/wire/requestid"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // awaitRepeats returns when the members remember request IDs.
@@ -20,8 +20,8 @@ func awaitRepeats(t *testing.T, endpoint string) {
 	conn, err := grpc.NewClient(endpoint, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	defer conn.Close()
-	require.Eventually(t, func() bool {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+	testtime.Until(t, "the service that repeats writes", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 		defer cancel()
 		// A repeat needs a revision from after the start of the table.
 		now, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("ready")})
@@ -32,5 +32,5 @@ func awaitRepeats(t *testing.T, endpoint string) {
 		id := requestid.ID{Client: 1, Number: 1, Since: now.Header.Revision}
 		put.ProtoReflect().SetUnknown(id.Append(nil))
 		return conn.Invoke(ctx, "/"+requestid.Service+"/Put", put, &pb.PutResponse{}) == nil
-	}, patience, 50*time.Millisecond)
+	})
 }

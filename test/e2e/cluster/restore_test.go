@@ -9,13 +9,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Three members of a new cluster restore the same snapshot, each by itself. They have the keys, the
@@ -25,7 +25,7 @@ func TestRestoreOfThreeMembers(t *testing.T) {
 	old := process.StartSingle(t)
 	c := old.Connect()
 	for i := range 300 {
-		_, err := c.Put(within(t, patience), fmt.Sprint("key", i%100), fmt.Sprint(i))
+		_, err := c.Put(testtime.Context(t), fmt.Sprint("key", i%100), fmt.Sprint(i))
 		require.NoError(t, err)
 	}
 	run(t, "ctl", "--endpoints", old.URL(), "user", "add", "root:secret")
@@ -34,13 +34,13 @@ func TestRestoreOfThreeMembers(t *testing.T) {
 	c = old.Connect(asRoot)
 	// The lease lives until the backup is made. Later it ends while the new cluster is still too
 	// young to add a member.
-	lease, err := c.Grant(within(t, patience), 5)
+	lease, err := c.Grant(testtime.Context(t), 5)
 	require.NoError(t, err)
 	renewing, stop := context.WithCancel(t.Context())
 	defer stop()
 	_, err = c.KeepAlive(renewing, lease.ID)
 	require.NoError(t, err)
-	last, err := c.Put(within(t, patience), "leased", "", clientv3.WithLease(lease.ID))
+	last, err := c.Put(testtime.Context(t), "leased", "", clientv3.WithLease(lease.ID))
 	require.NoError(t, err)
 	run(t, "ctl", "--endpoints", old.URL(), "--user", "root:secret", "--dial-timeout", "45s",
 		"snapshot", "save", filepath.Join(old.Dir, "backup.db"))
@@ -71,39 +71,40 @@ func TestRestoreOfThreeMembers(t *testing.T) {
 	for _, m := range g.Members {
 		m.Await()
 	}
-	_, err = g.Connect().Get(within(t, patience), "key1")
+	_, err = g.Connect().Get(testtime.Context(t), "key1")
 	require.ErrorContains(t, err, "user name is empty")
 	c = g.Members[0].Connect(asRoot)
-	r, err := c.Get(within(t, patience), "key99")
+	r, err := c.Get(testtime.Context(t), "key99")
 	require.NoError(t, err)
 	require.Equal(t, "299", string(r.Kvs[0].Value))
 	require.EqualValues(t, 3, r.Kvs[0].Version)
 	// The lease may have ended already, which is one more revision.
-	r, err = c.Get(within(t, patience), "leased")
+	r, err = c.Get(testtime.Context(t), "leased")
 	require.NoError(t, err)
 	require.Equal(t, last.Header.Revision+1000+1-r.Count, r.Header.Revision)
 
 	// A client that knew the old cluster learns that it has to read everything again.
-	w := <-c.Watch(clientv3.WithRequireLeader(within(t, patience)), "key1",
+	w := <-c.Watch(clientv3.WithRequireLeader(testtime.Context(t)), "key1",
 		clientv3.WithRev(last.Header.Revision))
 	require.Equal(t, last.Header.Revision+1000, w.CompactRevision)
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the end of the lease", func() bool {
 		r, err := c.Get(context.Background(), "leased")
 		return err == nil && r.Count == 0
-	}, patience, 50*time.Millisecond, "the lease does not end")
-	_, err = c.AuthDisable(within(t, patience))
+	})
+	_, err = c.AuthDisable(testtime.Context(t))
 	require.NoError(t, err)
 	g.Agree()
 
 	// The log begins behind the snapshot, so a new member gets everything from the leader.
-	list, err := c.MemberList(within(t, patience))
+	list, err := c.MemberList(testtime.Context(t))
 	require.NoError(t, err)
 	require.Len(t, list.Members, 3)
 	next := process.NewMember(t, "d")
-	require.Eventually(t, func() bool { // the members must have been connected for some time
-		_, err := c.MemberAdd(within(t, patience), []string{next.PeerURL()})
-		return err == nil
-	}, patience, 100*time.Millisecond)
+	testtime.UntilNoError(t, "the new member", func() error {
+		// the members must have been connected for some time
+		_, err := c.MemberAdd(testtime.Context(t), []string{next.PeerURL()})
+		return err
+	})
 	next.Start("--initial-cluster", g.Initial(next), "--initial-cluster-state", "existing")
 	g.Members = append(g.Members, next)
 	g.Agree()

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // guardedMember is a member with users, and a gRPC proxy in front of it.
@@ -39,13 +40,13 @@ func startGuarded(t *testing.T, flags ...string) *guardedMember {
 }
 
 func (m *guardedMember) enable(t *testing.T) {
-	succeeds(t)(m.root.AuthEnable(within(t, patience)))
+	succeeds(t)(m.root.AuthEnable(testtime.Context(t)))
 	m.root = m.Connect(loggedInAs("root"))
 }
 
 // addUser adds a user and a role, which may use the keys below their name. It returns a key there.
 func (m *guardedMember) addUser(t *testing.T, name string) string {
-	ctx, ok := within(t, patience), succeeds(t)
+	ctx, ok := testtime.Context(t), succeeds(t)
 	ok(m.root.UserAdd(ctx, name, "pw"))
 	ok(m.root.RoleAdd(ctx, name))
 	ok(m.root.RoleGrantPermission(ctx, name, name+"/", name+"0",
@@ -59,7 +60,7 @@ func TestRevokedAccessEndsWatchesOfV2(t *testing.T) {
 	t.Parallel()
 	m := process.StartSingle(t, "--enable-v2", "--bcrypt-cost", "4")
 	call := func(user, method, path, body string) *bufio.Reader {
-		q, err := http.NewRequestWithContext(within(t, patience), method, m.URL()+"/v2/"+path,
+		q, err := http.NewRequestWithContext(testtime.Context(t), method, m.URL()+"/v2/"+path,
 			strings.NewReader(body))
 		require.NoError(t, err)
 		q.SetBasicAuth(user, "pw")

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -45,9 +46,9 @@ func TestSecretIsExchanged(t *testing.T) {
 		require.NoError(t, os.Rename(next, files[m]))
 	}
 	read := func(m *process.Member, n int) {
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "the new secrets", func() bool {
 			return strings.Count(m.Out.String(), "the cluster's secrets have changed") >= n
-		}, patience, 20*time.Millisecond, "%s", m.Out)
+		})
 	}
 	for _, m := range g.Members { // a member without a secret needs a restart to get one
 		write(m, first, "none")
@@ -73,10 +74,10 @@ func TestSecretIsExchanged(t *testing.T) {
 
 	// A member that joins without the secret gets a clear error.
 	d := process.NewMember(t, "d")
-	require.Eventually(t, func() bool {
-		_, err := c.MemberAddAsLearner(within(t, patience), []string{d.PeerURL()})
-		return err == nil
-	}, patience, 200*time.Millisecond)
+	testtime.UntilNoError(t, "the learner", func() error {
+		_, err := c.MemberAddAsLearner(testtime.Context(t), []string{d.PeerURL()})
+		return err
+	})
 	d.Launch("--initial-cluster-state", "existing", "--initial-cluster", g.Initial(d))
 	d.AwaitEnd()
 	require.Contains(t, d.Out.String(), "the cluster has a secret: start this member with")
@@ -85,10 +86,8 @@ func TestSecretIsExchanged(t *testing.T) {
 	old := g.Others(lead)[0]
 	write(old, first)
 	read(old, 4)
-	require.Eventually(t, func() bool {
-		return strings.Contains(lead.Out.String(), "another cluster secret")
-	}, patience, 20*time.Millisecond)
-	_, err := g.Connect(g.Others(old)...).Put(within(t, patience), "k", "w")
+	lead.Out.Await(t, "another cluster secret")
+	_, err := g.Connect(g.Others(old)...).Put(testtime.Context(t), "k", "w")
 	require.NoError(t, err)
 	r := g.Status(old)
 	require.True(t, r == nil || r.Leader == 0 || r.RaftAppliedIndex < g.Status(

@@ -8,7 +8,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -18,15 +17,16 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func awaitServing(t *testing.T, ctx context.Context, c *clientv3.Client, want bool) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the health status", func() bool {
 		r, err := healthpb.NewHealthClient(c.ActiveConnection()).Check(ctx,
 			&healthpb.HealthCheckRequest{})
 		return err == nil && want == (r.Status == healthpb.HealthCheckResponse_SERVING)
-	}, process.Patience, 20*time.Millisecond)
+	})
 }
 
 // nextEventOf skips progress notifications.
@@ -45,7 +45,7 @@ func TestClientsLeaveACorruptMember(t *testing.T) {
 	for _, redirects := range []bool{true, false} {
 		t.Run(fmt.Sprint(redirects), func(t *testing.T) {
 			g := process.NewGroup(t, 3, fmt.Sprint("--redirect-clients=", redirects))
-			ctx, sick := process.Within(t, process.Patience), g.Followers()[0]
+			ctx, sick := testtime.Context(t), g.Followers()[0]
 			all, one, id := sick.Connect(), sick.Connect(), g.Status(sick).Header.MemberId
 			watch := all.Watch(ctx, "last")
 			all.SetEndpoints(g.Members[0].URL(), g.Members[1].URL(), g.Members[2].URL())
@@ -81,7 +81,7 @@ func TestClientsLeaveACorruptMember(t *testing.T) {
 // The outage lasts for longer than a request may take.
 func TestAClientWithOneEndpointOutlastsALostQuorum(t *testing.T) {
 	g := process.NewGroup(t, 3)
-	ctx, m := process.Within(t, 2*process.Patience), g.Followers()[0]
+	ctx, m := testtime.Context(t), g.Followers()[0]
 	c := m.Connect()
 	idle, needsLeader := c.Watch(ctx, "k"), c.Watch(clientv3.WithRequireLeader(ctx), "k")
 	c.Watch(ctx, "k", clientv3.WithRev(100)) // shares the stream, and may get no progress
@@ -114,9 +114,10 @@ func TestAClientWithOneEndpointOutlastsALostQuorum(t *testing.T) {
 		err = r.Err()
 	}
 	require.ErrorIs(t, err, rpctypes.ErrNoLeader)
-	require.Eventually(t, func() bool { // the warning about the put that has timed out
+	testtime.Until(t, "the log", func() bool {
+		// the warning about the put that has timed out
 		return strings.Contains(m.Out.String(), pb.KV_Put_FullMethodName)
-	}, process.Patience, 20*time.Millisecond)
+	})
 
 	g.Others(m)[0].Start()
 	require.NoError(t, <-put)

@@ -5,7 +5,6 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestUsersInACluster: a token becomes valid and invalid at all members at once. The members' own
@@ -23,7 +23,7 @@ func TestUsersInACluster(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3, "--bcrypt-cost", "4")
 	plain := g.Connect()
-	ctx := within(t, 4*patience)
+	ctx := testtime.Context(t)
 	for _, u := range []string{"root", "ann"} {
 		_, err := plain.UserAdd(ctx, u, "pw")
 		require.NoError(t, err)
@@ -68,7 +68,7 @@ func TestUsersInACluster(t *testing.T) {
 			endpoints = append(endpoints, m.URL())
 		}
 		c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Username: user, Password: "pw",
-			DialTimeout: patience, Logger: zap.NewNop()})
+			DialTimeout: testtime.Patience, Logger: zap.NewNop()})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = c.Close() })
 		return c
@@ -77,10 +77,10 @@ func TestUsersInACluster(t *testing.T) {
 
 	// Leases expire, although no user has the permission to revoke them.
 	process.PutExpiring(t, ann, "app/leased", 2)
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the end of the lease", func() bool {
 		r, err := ann.Get(ctx, "app/leased")
 		return err == nil && len(r.Kvs) == 0
-	}, patience, 100*time.Millisecond)
+	})
 
 	// Members lose their tokens in a restart. Clients log in again by themselves.
 	for _, m := range g.Members {
@@ -99,9 +99,9 @@ func TestUsersInACluster(t *testing.T) {
 	_, err = root.UserChangePassword(ctx, "ann", "new")
 	require.NoError(t, err)
 	for _, m := range g.Members {
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "the end of the token", func() bool {
 			return use(m, token) != nil
-		}, patience, 10*time.Millisecond)
+		})
 	}
 	_, err = root.AuthDisable(ctx)
 	require.NoError(t, err)

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A member that waits for the others reports that: over HTTP at once, to gRPC clients after a short
@@ -28,8 +28,9 @@ func TestAMemberWithoutAMajority(t *testing.T) {
 	one, two, three := g.Members[0], g.Members[1], g.Members[2]
 	one.Launch("--initial-cluster", g.Initial())
 	ask := func(path string) (status int, body string) {
-		way := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
-		require.Eventually(t, func() bool {
+		way := http.Client{Transport: &http.Transport{DisableKeepAlives: true},
+			Timeout: testtime.Patience}
+		testtime.Until(t, path, func() bool {
 			r, err := way.Get(one.URL() + path)
 			if err != nil {
 				return false // it does not listen yet
@@ -39,7 +40,7 @@ func TestAMemberWithoutAMajority(t *testing.T) {
 			require.NoError(t, err)
 			status, body = r.StatusCode, string(b)
 			return true
-		}, patience, 10*time.Millisecond)
+		})
 		return status, body
 	}
 	why := "waiting for 1 more of 3 members: cannot reach "
@@ -56,20 +57,20 @@ func TestAMemberWithoutAMajority(t *testing.T) {
 	require.Contains(t, body, `"etcdcluster":"not_decided"`)
 	code, _ = ask("/livez")
 	require.Equal(t, http.StatusOK, code, "a restart of this member would not help")
-	_, err := g.Connect(one).Get(within(t, patience), "k")
+	_, err := g.Connect(one).Get(testtime.Context(t), "k")
 	require.Equal(t, codes.Unavailable, status.Code(err), "%v", err)
 	require.ErrorContains(t, err, why)
-	_, err = g.Connect(one).Get(within(t, patience), "k", clientv3.WithSerializable())
+	_, err = g.Connect(one).Get(testtime.Context(t), "k", clientv3.WithSerializable())
 	require.NoError(t, err)
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the reason in the log", func() bool {
 		return strings.Contains(one.Out.String(), "this member does not serve clients yet") &&
 			strings.Contains(one.Out.String(), why)
-	}, patience, 100*time.Millisecond)
+	})
 
 	c := g.Connect(one)
 	two.Launch("--initial-cluster", g.Initial())
 	one.Await()
-	_, err = c.Put(within(t, patience), "k", "v")
+	_, err = c.Put(testtime.Context(t), "k", "v")
 	require.NoError(t, err)
 	require.Contains(t, one.Out.String(), "ready to serve client requests")
 }
@@ -80,8 +81,6 @@ func TestStopWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	m, other := process.NewMember(t, "a"), process.NewMember(t, "b")
 	m.Launch("--initial-cluster", "a="+m.PeerURL()+",b="+other.PeerURL(), process.LongTimeouts)
-	require.Eventually(t, func() bool {
-		return strings.Contains(m.Out.String(), "serving client traffic")
-	}, patience, 10*time.Millisecond)
+	m.Out.Await(t, "serving client traffic")
 	m.Stop()
 }

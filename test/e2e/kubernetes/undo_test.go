@@ -71,7 +71,7 @@ func newSiteOn(t *testing.T, urls ...string) *site {
 
 // startSite takes further flags of the API server.
 func startSite(t *testing.T, urls []string, flags ...string) *site {
-	s := &site{t: t, ctx: process.Within(t, 25*time.Minute)}
+	s := &site{t: t, ctx: t.Context()}
 	s.Plane = controlplane.Start(s.ctx, t, process.FreeAddr(t), urls, flags...)
 	s.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "widgets.example.com", "",
 		widgetDefinition)

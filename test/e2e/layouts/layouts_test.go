@@ -11,6 +11,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/release"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // layouts put all data on the volume. Directories that m.own does not name belong to root.
@@ -227,7 +228,7 @@ func TestTheMetricMeasuresTheVolume(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, memberLink)
 	m.Start()
-	_, page, err := m.Page("/metrics", process.Patience)
+	_, page, err := m.Page("/metrics", testtime.Patience)
 	require.NoError(t, err)
 	require.Contains(t, page, `cairn_disk_size_bytes{disk="data"} 1.6777216e+08`)
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/release"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // The users of the tests. They have one group.
@@ -170,7 +171,7 @@ func (m *machine) backup() string {
 
 func (m *machine) try(command ...string) (string, error) {
 	command = slices.Concat(m.Under, command)
-	out, err := exec.CommandContext(process.Within(m.t, process.Patience), command[0],
+	out, err := exec.CommandContext(testtime.Context(m.t), command[0],
 		command[1:]...).CombinedOutput()
 	return string(out), err
 }
@@ -198,7 +199,7 @@ func (m *machine) restore(more ...string) string {
 func (m *machine) serves(was, next string, flags ...string) {
 	m.t.Helper()
 	m.Start(flags...)
-	c, ctx := m.Connect(), process.Within(m.t, process.Patience)
+	c, ctx := m.Connect(), testtime.Context(m.t)
 	got, err := c.Get(ctx, "colour")
 	require.NoError(m.t, err)
 	colour := ""

@@ -26,6 +26,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const (
@@ -40,7 +41,7 @@ func TestCatchUpBySnapshot(t *testing.T) {
 	s, lead, behind := manyKeysBehind(t)
 	put := func(n int) {
 		for range n {
-			_, err := s.outside[lead].Put(within(t, patience), "k", "v")
+			_, err := s.outside[lead].Put(testtime.Context(t), "k", "v")
 			require.NoError(t, err)
 		}
 	}
@@ -80,7 +81,7 @@ func manyKeysBehind(t testing.TB) (s *scene, lead, behind *process.Member) {
 				for i := first; i < first+perTxn; i++ {
 					ops = append(ops, clientv3.OpPut(fmt.Sprintf("far/%06d", i), value))
 				}
-				if _, err := s.outside[lead].Txn(within(t, patience)).Then(
+				if _, err := s.outside[lead].Txn(testtime.Context(t)).Then(
 					ops...).Commit(); err != nil {
 					t.Errorf("load: %v", err)
 					return
@@ -117,9 +118,7 @@ func BenchmarkCatchUp(t *testing.B) {
 		sent = append(sent, percentile(s.rate(lead, func() {
 			began := time.Now()
 			behind.Launch()
-			require.Eventually(t, func() bool {
-				return strings.Contains(behind.Out.String(), "installed a snapshot")
-			}, patience, 5*time.Millisecond)
+			behind.Out.Await(t, "installed a snapshot")
 			lasted = append(lasted, time.Since(began))
 		}), .99))
 		// Until the follower has caught up, the leader keeps entries for it. It would then need no
@@ -141,7 +140,7 @@ func BenchmarkCatchUp(t *testing.B) {
 
 // save stores the snapshot that a follower would get.
 func (s *scene) save(from *process.Member, path string) {
-	r, err := s.outside[from].Snapshot(within(s.t, patience))
+	r, err := s.outside[from].Snapshot(testtime.Context(s.t))
 	require.NoError(s.t, err)
 	defer r.Close()
 	f, err := os.Create(path)
@@ -255,7 +254,7 @@ func (s *scene) rate(through *process.Member, during func()) (took []time.Durati
 			}
 			key := fmt.Sprintf("far/%06d", keys.IntN(catchUpKeys))
 			wg.Go(func() {
-				ctx, cancel := context.WithTimeout(context.Background(), patience)
+				ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 				defer cancel()
 				if _, err := c.Put(ctx, key, value); err != nil {
 					s.t.Errorf("put: %v", err)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/certs"
@@ -105,7 +104,7 @@ func (p *patient) commandsSay(reason string) {
 		"status", "get k", "get k --user ann:secret", "backup " + p.t.TempDir(),
 		"migrate cluster", "upgrade finish",
 	} {
-		p.await(func(c *assert.CollectT) {
+		p.await(func(c require.TestingT) {
 			out, err := p.cairn(strings.Fields(line + " --command-timeout 1s --dial-timeout 1s")...)
 			require.Error(c, err)
 			require.Contains(c, out+err.Error(), reason)

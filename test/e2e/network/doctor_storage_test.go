@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/test/damage"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const smallQuota = "--quota-backend-bytes=16777216"
@@ -25,7 +25,7 @@ func (p *patient) exceedQuota(step int) {
 	key := 0
 	for _, m := range p.Members {
 		c := m.Connect()
-		for ctx := within(p.t, patience); ; key += step {
+		for ctx := testtime.Context(p.t); ; key += step {
 			require.NoError(p.t, ctx.Err())
 			if err := putMiB(p.t, c, key); errors.Is(err, rpctypes.ErrNoSpace) {
 				break
@@ -47,7 +47,7 @@ func fullDisk(members int) func(*patient) func() {
 		p.Group, disks = onSmallDisks(p.t, members, "data-dir", "wal-dir")
 		require.NoError(p.t, disks["small0"].Fill(0))
 		c := p.Members[0].Connect()
-		p.await(func(t *assert.CollectT) {
+		p.await(func(t require.TestingT) {
 			require.ErrorIs(t, putMiB(p.t, c, 0), rpctypes.ErrNoSpace)
 		})
 		return disks["small0"].Empty
@@ -68,7 +68,7 @@ var storageFailures = []failure{{
 		fast := filepath.Join(newMemory(p.t), "wal")
 		p.t.Cleanup(m.Kill)
 		stop := s.slow(m, 2*time.Second, 20*time.Millisecond)
-		p.await(func(c *assert.CollectT) {
+		p.await(func(c require.TestingT) {
 			_, _ = p.cairn("put", "k", "v")
 			require.Contains(c, m.Out.String(), "slow fdatasync")
 		})
@@ -117,7 +117,7 @@ var storageFailures = []failure{{
 	cause: func(p *patient) func() {
 		m := p.start(1, smallQuota) // a member would end an alarm of its own
 		c := pb.NewMaintenanceClient(m.Connect().ActiveConnection())
-		_, err := c.Alarm(within(p.t, patience),
+		_, err := c.Alarm(testtime.Context(p.t),
 			&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE})
 		require.NoError(p.t, err)
 		return nil
@@ -160,7 +160,7 @@ var storageFailures = []failure{{
 		m := p.start(1, flags...)
 		restores := func() {
 			at := fmt.Sprint("rev:", p.Status(m).Header.Revision)
-			p.await(func(c *assert.CollectT) {
+			p.await(func(c require.TestingT) {
 				_, err := p.execute(process.Binary,
 					append([]string{"restore", "--at", at, "--data-dir", p.t.TempDir()},
 						flags...)...)

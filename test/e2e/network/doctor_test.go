@@ -14,13 +14,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var allFailures = flag.Bool("doctor.all", false, "run all rows of TestDoctor, not only cheap ones")
@@ -123,7 +122,7 @@ func (p *patient) restart(flags ...string) {
 // execute runs a program on the operator's computer. Its error has the standard error.
 func (p *patient) execute(program string, args ...string) (string, error) {
 	var stdout, stderr strings.Builder
-	cmd := exec.CommandContext(within(p.t, patience), program, args...)
+	cmd := exec.CommandContext(testtime.Context(p.t), program, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(p.typed), &stdout, &stderr
 	cmd.Env = []string{} // no proxy, and no settings of whoever runs the test
 	err := cmd.Run()
@@ -142,15 +141,15 @@ func (p *patient) cairn(args ...string) (string, error) {
 	return p.cairnAt(cmp.Or(p.endpoints, p.Members[0].URL()), args...)
 }
 
-func (p *patient) await(check func(c *assert.CollectT)) {
+func (p *patient) await(check func(c require.TestingT)) {
 	p.t.Helper()
-	require.EventuallyWithT(p.t, check, patience, 500*time.Millisecond)
+	testtime.UntilNoError(p.t, "the expected result", testtime.Assertions(check))
 }
 
 // do repeats a command until it succeeds: a young cluster refuses changes of its members.
 func (p *patient) do(args ...string) {
 	p.t.Helper()
-	p.await(func(c *assert.CollectT) {
+	p.await(func(c require.TestingT) {
 		_, err := p.cairn(args...)
 		require.NoError(c, err)
 	})
@@ -159,7 +158,7 @@ func (p *patient) do(args ...string) {
 // paste gives a command of a finding to a shell, and adds nothing.
 func (p *patient) paste(command string) {
 	require.NotContains(p.t, command, rootPassword)
-	p.await(func(c *assert.CollectT) {
+	p.await(func(c require.TestingT) {
 		_, err := p.execute("sh", "-c", `cairn() { "$0" "$@"; }; `+command, process.Binary)
 		require.NoError(c, err)
 	})
@@ -167,7 +166,7 @@ func (p *patient) paste(command string) {
 
 // findings runs the doctor. A busy machine really has slow disks and round trips, so those
 // findings count only for the member that a row has slowed down.
-func (p *patient) findings(c *assert.CollectT, row failure) ([]doctor.Finding, error) {
+func (p *patient) findings(c require.TestingT, row failure) ([]doctor.Finding, error) {
 	out, err := p.cairn("doctor", "-w", "json")
 	var all struct{ Findings []doctor.Finding }
 	require.NoError(c, json.Unmarshal([]byte(out), &all), "%v", err)
@@ -184,7 +183,7 @@ func (p *patient) awaitFinding(row failure) (f doctor.Finding) {
 	if *allFailures {
 		looks = 4
 	}
-	p.await(func(c *assert.CollectT) {
+	p.await(func(c require.TestingT) {
 		before := same
 		same = 0
 		found, err := p.findings(c, row)
@@ -204,7 +203,7 @@ func (p *patient) awaitFinding(row failure) (f doctor.Finding) {
 }
 
 func (p *patient) awaitHealth(row failure) {
-	p.await(func(c *assert.CollectT) {
+	p.await(func(c require.TestingT) {
 		for _, m := range p.Members {
 			_, err := p.cairnAt(m.URL(), "put", "healthy", "yes")
 			require.NoError(c, err)

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -19,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // onSmallDisks starts members that have the directory of a flag on disks of 128 MiB.
@@ -44,17 +44,17 @@ func onSmallDisks(t *testing.T, n int, flags ...string) (*process.Group, map[str
 func putMiB(t *testing.T, c *clientv3.Client, i int) error {
 	value := make([]byte, 1<<20)
 	_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(value)
-	_, err := c.Put(within(t, patience), fmt.Sprint("large/", i), string(value))
+	_, err := c.Put(testtime.Context(t), fmt.Sprint("large/", i), string(value))
 	return err
 }
 
 func awaitWrites(t *testing.T, m *process.Member) {
 	t.Helper()
 	c := m.Connect()
-	require.Eventually(t, func() bool {
-		_, err := c.Put(within(t, patience), "again", "")
-		return err == nil
-	}, patience, 50*time.Millisecond, "%s", m.Out)
+	testtime.UntilNoError(t, "a write", func() error {
+		_, err := c.Put(testtime.Context(t), "again", "")
+		return err
+	})
 }
 
 // The disk of one member has 0 bytes left. Nobody restarts the member, or disarms an alarm.
@@ -78,9 +78,9 @@ func TestOneDiskIsFull(t *testing.T) {
 			}
 			require.NoError(t, putMiB(t, c, written))
 			require.ErrorIs(t, putMiB(t, own, 0), rpctypes.ErrNoSpace)
-			_, err := own.Get(within(t, patience), "large/0", clientv3.WithSerializable())
+			_, err := own.Get(testtime.Context(t), "large/0", clientv3.WithSerializable())
 			require.NoError(t, err)
-			_, err = pb.NewKVClient(own.ActiveConnection()).Range(within(t, patience),
+			_, err = pb.NewKVClient(own.ActiveConnection()).Range(testtime.Context(t),
 				&pb.RangeRequest{Key: []byte("large/0")})
 			require.Equal(t, codes.Unavailable, status.Code(err), err)
 			require.Contains(t, health(t, full), "DISK FULL")
@@ -93,7 +93,7 @@ func TestOneDiskIsFull(t *testing.T) {
 			full.Kill()
 			full.Start()
 			g.Agree()
-			r, err := own.Get(within(t, patience), "large/", clientv3.WithPrefix(),
+			r, err := own.Get(testtime.Context(t), "large/", clientv3.WithPrefix(),
 				clientv3.WithCountOnly())
 			require.NoError(t, err)
 			require.EqualValues(t, written+1, r.Count)
@@ -111,11 +111,11 @@ func TestASmallVolume(t *testing.T) {
 	}
 	t.Logf("%d MiB fit", written)
 	require.Greater(t, written, 32, "%s", m.Out)
-	r, err := c.Delete(within(t, patience), "large/", clientv3.WithPrefix())
+	r, err := c.Delete(testtime.Context(t), "large/", clientv3.WithPrefix())
 	require.NoError(t, err, "%s", m.Out)
-	_, err = c.Compact(within(t, patience), r.Header.Revision, clientv3.WithCompactPhysical())
+	_, err = c.Compact(testtime.Context(t), r.Header.Revision, clientv3.WithCompactPhysical())
 	require.NoError(t, err)
-	_, err = c.Defragment(within(t, patience), m.URL())
+	_, err = c.Defragment(testtime.Context(t), m.URL())
 	require.NoError(t, err)
 	awaitWrites(t, m)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -24,7 +25,7 @@ type crowd struct {
 func startLoad(s *scene, n crowd) *load {
 	l := workload.Start(s.t, workload.Config{Seed: s.seed, Timeout: callTimeout})
 	if l.History = s.history; n.patient {
-		l.Timeout = patience
+		l.Timeout = testtime.Patience
 	}
 	for _, m := range s.Members {
 		for range n.staying {

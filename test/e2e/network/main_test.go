@@ -18,10 +18,6 @@ var (
 	strict = flag.Bool("strict", false, "check the measured times, for bench/timings.sh")
 )
 
-const patience = process.Patience
-
-var within = process.Within
-
 // parallel runs a test beside others, unless times are checked. A test that fails after an
 // unexpected election does not call it.
 func parallel(t *testing.T) {

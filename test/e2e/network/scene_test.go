@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -161,45 +162,36 @@ const probeTimeout = 250 * time.Millisecond
 func (s *scene) resumed(through ...*process.Member) time.Duration {
 	s.t.Helper()
 	began := time.Now()
-	took := make(chan time.Duration)
+	results := make(chan error, len(through))
 	for _, m := range through {
 		go func() {
-			for time.Since(began) < patience {
-				wait := max(probeTimeout, time.Since(began)/10) // longer on a slow machine
-				ctx, cancel := context.WithTimeout(context.Background(), wait)
+			results <- testtime.Poll(s.t.Context(), func() error {
+				// real time: an attempt gets longer on a slow machine, and is repeated
+				wait := max(probeTimeout, time.Since(began)/10)
+				ctx, cancel := context.WithTimeout(s.t.Context(), wait) // real time: as above
+				defer cancel()
 				_, err := s.outside[m].Put(ctx, "probe/"+m.Name, "x")
-				cancel()
-				if err == nil {
-					break
-				}
-				time.Sleep(10 * time.Millisecond)
-			}
-			took <- time.Since(began)
+				return err
+			})
 		}()
 	}
-	var longest time.Duration
 	for range through {
-		longest = max(longest, <-took)
+		require.NoError(s.t, <-results, "writes do not resume")
 	}
-	require.Less(s.t, longest, patience, "writes do not resume")
-	return longest
+	return time.Since(began)
 }
 
 // gaveUp returns the time until a member reports that it is not the leader.
 func (s *scene) gaveUp(m *process.Member) time.Duration {
 	s.t.Helper()
 	began := time.Now()
-	for time.Since(began) < patience {
+	testtime.Until(s.t, m.Name+" to give up the lead", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 		st, err := s.inside[m].Status(ctx, m.URL())
 		cancel()
-		if err == nil && st.Leader != st.Header.MemberId {
-			return time.Since(began)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-	s.t.Fatalf("member %s is still the leader", m.Name)
-	return 0
+		return err == nil && st.Leader != st.Header.MemberId
+	})
+	return time.Since(began)
 }
 
 // watchGaveUp starts gaveUp in the background. The returned function waits for the result.
@@ -222,7 +214,7 @@ func (s *scene) stop(m *process.Member) {
 	m.Signal(syscall.SIGSTOP)
 	// A thread that waits for a disk stops later than the others. So wait until all threads have
 	// stopped.
-	require.Eventually(s.t, func() bool {
+	testtime.Until(s.t, "all threads to stop", func() bool {
 		stats, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", m.Cmd.Process.Pid))
 		for _, path := range stats {
 			b, _ := os.ReadFile(path)
@@ -231,7 +223,7 @@ func (s *scene) stop(m *process.Member) {
 			}
 		}
 		return err == nil
-	}, patience, time.Millisecond)
+	})
 }
 
 // settle ends all faults and waits until all members work again.

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var soakTime = flag.Duration("soak", 0, "how long TestNoMoreElectionsUnderLoad runs")
@@ -62,7 +63,7 @@ func TestNoMoreElectionsUnderLoad(t *testing.T) {
 }
 
 func (s *scene) term() uint64 {
-	resp, err := s.outside[s.Members[0]].Get(within(s.t, patience), "k")
+	resp, err := s.outside[s.Members[0]].Get(testtime.Context(s.t), "k")
 	require.NoError(s.t, err)
 	return resp.Header.RaftTerm
 }

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var disksHold = []struct {
@@ -125,7 +126,7 @@ func TestDiskIsFull(t *testing.T) {
 			require.NoError(t, d.Fill(0))
 			outcomes := s.pour(s.Others(full)[0], full)
 			t.Logf("after the disk of %s was full: %v", full.Name, outcomes)
-			al, err := s.outside[s.Others(full)[0]].AlarmList(within(t, patience))
+			al, err := s.outside[s.Others(full)[0]].AlarmList(testtime.Context(t))
 			require.NoError(t, err)
 			require.Empty(t, al.Alarms)
 			require.Contains(t, health(t, full), "DISK FULL")
@@ -139,7 +140,7 @@ func TestDiskIsFull(t *testing.T) {
 
 // health returns the response of a member to /health.
 func health(t testing.TB, m *process.Member) string {
-	_, body, err := m.Page("/health", patience)
+	_, body, err := m.Page("/health", testtime.Patience)
 	require.NoError(t, err)
 	return body
 }
@@ -154,7 +155,7 @@ func (s *scene) pour(ms ...*process.Member) map[string]int {
 	refused := 0
 	for i := 0; i < 220 && refused < 3; i++ {
 		m := ms[i%len(ms)]
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 		_, err := s.outside[m].Put(ctx, fmt.Sprint("poured/", i%4), string(value))
 		cancel()
 		heard[fmt.Sprintf("%s: %v", m.Name, err)]++

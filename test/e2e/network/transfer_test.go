@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var transferMB = flag.Int("transfer-mb", 50, "the size of the values in a snapshot")
@@ -28,7 +29,7 @@ func TestTransferNeedsOneSnapshot(t *testing.T) {
 		behind.Launch()
 		s.awaitSnapshot(behind)
 		behind.Await()
-		r, err := behind.Connect().Get(within(t, patience), "large/", clientv3.WithPrefix(),
+		r, err := behind.Connect().Get(testtime.Context(t), "large/", clientv3.WithPrefix(),
 			clientv3.WithCountOnly())
 		require.NoError(t, err)
 		require.EqualValues(t, *transferMB*1000, r.Count)
@@ -60,16 +61,14 @@ func farBehind(t testing.TB, mb, size int) (s *scene, lead, behind *process.Memb
 			_, _ = random.Read(value)
 			ops[k] = clientv3.OpPut(fmt.Sprintf("large/%08d/%02d", i, k), string(value))
 		}
-		_, err := s.outside[lead].Txn(within(t, patience)).Then(ops...).Commit()
+		_, err := s.outside[lead].Txn(testtime.Context(t)).Then(ops...).Commit()
 		require.NoError(t, err)
 	}
 	return s, lead, behind
 }
 
 func (s *scene) awaitSnapshot(m *process.Member) {
-	require.Eventually(s.t, func() bool {
-		return strings.Contains(m.Out.String(), "installed a snapshot")
-	}, patience+time.Duration(*transferMB)*time.Second/10, 5*time.Millisecond)
+	m.Out.Await(s.t, "installed a snapshot")
 	s.outside[m] = s.Connect(m) // after a long outage, the old client waits minutes to reconnect
 }
 
@@ -81,7 +80,7 @@ func transferSpeed(t testing.TB, kind string) {
 		behind.Launch()
 		s.awaitSnapshot(behind)
 		behind.Await()
-		_, err := behind.Connect().Get(within(t, patience), "large") // linearizable
+		_, err := behind.Connect().Get(testtime.Context(t), "large") // linearizable
 		require.NoError(t, err)
 		took := time.Since(began)
 		measured(t, "transfer, "+kind+": from the start until the member serves", 0, took)
@@ -134,13 +133,12 @@ func interruptTransfer(t *testing.T, interrupt func(lead, behind *process.Member
 		process.SkipUnfit(t, "the kernel cannot limit a link: %v", err)
 	}
 	behind.Launch()
-	require.Eventually(t, func() bool { return bytesIn(partial) > all/2 }, 2*patience,
-		10*time.Millisecond)
+	testtime.Until(t, "half of the snapshot", func() bool { return bytesIn(partial) > all/2 })
 	behind.Signal(syscall.SIGSTOP)
 	c := s.outside[lead]
-	deleted, err := c.Delete(within(t, patience), "large/00000003/", clientv3.WithPrefix())
+	deleted, err := c.Delete(testtime.Context(t), "large/00000003/", clientv3.WithPrefix())
 	require.NoError(t, err)
-	_, err = c.Compact(within(t, patience), deleted.Header.Revision, clientv3.WithCompactPhysical())
+	_, err = c.Compact(testtime.Context(t), deleted.Header.Revision, clientv3.WithCompactPhysical())
 	require.NoError(t, err)
 	interrupt(lead, behind)
 	s.awaitSnapshot(behind)

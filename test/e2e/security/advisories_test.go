@@ -25,6 +25,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // foil runs the attempts whose names begin with one of the given texts.
@@ -72,14 +73,14 @@ func TestAdvisories(t *testing.T) {
 		"GHSA-x35m-3gp4-4fh5, CVE-2026-44283": func(t *testing.T) {
 			foil(t, w, keyAttempts(), "such a lease in a txn", "a lease that ends somebody's key")
 			c := pb.NewKVClient(w.conn(t, w.Members[0], w.nobody))
-			_, err := w.root.RoleAdd(process.Within(t, patience), "writer")
+			_, err := w.root.RoleAdd(testtime.Context(t), "writer")
 			require.NoError(t, err)
-			_, err = w.root.RoleGrantPermission(process.Within(t, patience), "writer", "apq", "",
+			_, err = w.root.RoleGrantPermission(testtime.Context(t), "writer", "apq", "",
 				clientv3.PermissionType(clientv3.PermWrite))
 			require.NoError(t, err)
-			_, err = w.root.UserAdd(process.Within(t, patience), "writer", "w")
+			_, err = w.root.UserAdd(testtime.Context(t), "writer", "w")
 			require.NoError(t, err)
-			_, err = w.root.UserGrantRole(process.Within(t, patience), "writer", "writer")
+			_, err = w.root.UserGrantRole(testtime.Context(t), "writer", "writer")
 			require.NoError(t, err)
 			q := put("apq")
 			q.PrevKv = true
@@ -106,7 +107,7 @@ func TestAdvisories(t *testing.T) {
 				}
 			}
 			for _, c := range conns {
-				require.Error(t, closedWithin(c, patience), c.RemoteAddr())
+				require.Error(t, closedWithin(c, testtime.Patience), c.RemoteAddr())
 				_ = c.Close()
 			}
 			w.healthy(t, w.Members[1])
@@ -120,10 +121,10 @@ func TestAdvisories(t *testing.T) {
 		// Passwords appeared in the log and on the debug pages.
 		"CVE-2021-28235": func(t *testing.T) {
 			c := w.conn(t, w.Members[0], w.nobody)
-			_, err := pb.NewAuthClient(c).Authenticate(process.Within(t, patience),
+			_, err := pb.NewAuthClient(c).Authenticate(testtime.Context(t),
 				&pb.AuthenticateRequest{Name: "ann", Password: annPassword})
 			require.NoError(t, err)
-			_, err = pb.NewAuthClient(c).Authenticate(process.Within(t, patience),
+			_, err = pb.NewAuthClient(c).Authenticate(testtime.Context(t),
 				&pb.AuthenticateRequest{Name: "ann", Password: "guess-" + annPassword})
 			require.Error(t, err)
 			for _, path := range []string{"/debug/requests", "/debug/events", "/debug/vars",
@@ -155,11 +156,11 @@ func TestAdvisories(t *testing.T) {
 		},
 		// The number of login attempts was not limited.
 		"CVE-2020-15115": func(t *testing.T) {
-			_, err := w.root.UserAdd(process.Within(t, patience), "short", "p")
+			_, err := w.root.UserAdd(testtime.Context(t), "short", "p")
 			require.NoError(t, err)
 			c := pb.NewAuthClient(w.conn(t, w.Members[2], w.nobody))
 			began, tries := time.Now(), 0
-			for ctx := process.Within(t, patience); time.Since(began) < 2*time.Second; {
+			for ctx := testtime.Context(t); time.Since(began) < 2*time.Second; {
 				_, err := c.Authenticate(ctx, &pb.AuthenticateRequest{Name: "short",
 					Password: fmt.Sprint(tries)})
 				require.Error(t, err)
@@ -191,7 +192,7 @@ func TestAdvisories(t *testing.T) {
 func TestPermissionsCountWhileTheDatabaseIsFull(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	_, err := pb.NewMaintenanceClient(w.conn(t, w.Members[0], w.nobody)).Alarm(
 		bearing(t, w.token(t, "root", rootPassword)),
 		&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE})
@@ -233,11 +234,12 @@ func TestCVE_2020_15106(t *testing.T) {
 	t.Parallel()
 	m := process.NewMember(t, "a")
 	m.Start("--initial-cluster", "a="+m.PeerURL())
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{m.URL()}, DialTimeout: patience})
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{m.URL()},
+		DialTimeout: testtime.Patience})
 	require.NoError(t, err)
 	defer c.Close()
 	for i := range 20 {
-		_, err = c.Put(process.Within(t, patience), "k", strings.Repeat("v", 100*i))
+		_, err = c.Put(testtime.Context(t), "k", strings.Repeat("v", 100*i))
 		require.NoError(t, err)
 	}
 	m.Kill()
@@ -257,7 +259,7 @@ func TestCVE_2020_15106(t *testing.T) {
 		ended := make(chan struct{})
 		go func() { // waits until the member serves or has ended
 			defer close(ended)
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 			defer cancel()
 			for ctx.Err() == nil {
 				if r, err := http.Get(m.URL() + "/health"); err == nil {
@@ -318,16 +320,16 @@ func TestCVE_2020_15136(t *testing.T) {
 		p.Launch(flags...)
 		defer p.Kill()
 		way := &http.Client{Transport: &http.Transport{TLSClientConfig: p.TLS,
-			DisableKeepAlives: true}, Timeout: patience}
+			DisableKeepAlives: true}, Timeout: testtime.Patience}
 		status := 0
-		require.Eventually(t, func() bool {
+		testtime.UntilNoError(t, "the proxy", func() error {
 			r, err := way.Get(p.URL() + "/v2/keys/")
 			if err == nil {
 				_ = r.Body.Close()
 				status = r.StatusCode
 			}
-			return err == nil
-		}, patience, 50*time.Millisecond, p.Out)
+			return err
+		})
 		return status
 	}
 	begin := []string{"--proxy", "on", "--initial-cluster", "a=" + m.PeerURL()}
@@ -353,14 +355,14 @@ func TestWarningsForOperators(t *testing.T) {
 		"--peer-trusted-ca-file", ca.File)
 	m.TLS, m.PeerTLS = &tls.Config{RootCAs: ca.Pool()}, true
 	m.Start("--initial-cluster", "a="+m.PeerURL())
-	out, err := exec.CommandContext(process.Within(t, patience), process.Binary, "doctor",
+	out, err := exec.CommandContext(testtime.Context(t), process.Binary, "doctor",
 		"--endpoints", m.URL(), "--cacert", ca.File).CombinedOutput()
 	require.Contains(t, string(out), "its certificate ends on", "%v", err)
 	for kind, addr := range map[string]string{"client": m.Client, "peer": m.Peer} {
 		// The member logs one rejection a second, so another client's can hide some of ours.
 		var lines []string
 		logged := func(line string) bool { return strings.Contains(m.Out.String(), line) }
-		for ctx := process.Within(t, patience); !slices.ContainsFunc(lines, logged); {
+		for ctx := testtime.Context(t); !slices.ContainsFunc(lines, logged); {
 			require.NoError(t, ctx.Err(), "%s: %s", kind, m.Out)
 			c, err := net.Dial("tcp", addr)
 			require.NoError(t, err)

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // attempt is one attack. run returns the error that the attacker got, or the data.
@@ -110,7 +110,7 @@ func TestAttacks(t *testing.T) {
 
 // state returns everything that attackers must not change.
 func (w *world) state(t *testing.T) (out []string) {
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	r, err := w.root.Get(ctx, "\x00", clientv3.WithFromKey())
 	require.NoError(t, err)
 	for _, kv := range r.Kvs {
@@ -147,17 +147,17 @@ func (w *world) state(t *testing.T) (out []string) {
 
 // agree checks that all members have the same data.
 func (w *world) agree(t *testing.T) {
-	r, err := w.root.Get(process.Within(t, patience), "x")
+	r, err := w.root.Get(testtime.Context(t), "x")
 	require.NoError(t, err)
 	hashes := map[uint32]bool{}
 	for _, m := range w.Members {
-		require.Eventually(t, func() bool {
-			h, err := w.root.HashKV(process.Within(t, patience), m.URL(), r.Header.Revision)
+		testtime.UntilNoError(t, "the hash", func() error {
+			h, err := w.root.HashKV(testtime.Context(t), m.URL(), r.Header.Revision)
 			if err == nil {
 				hashes[h.Hash] = true
 			}
-			return err == nil
-		}, patience, 50*time.Millisecond)
+			return err
+		})
 	}
 	require.Len(t, hashes, 1)
 }
@@ -168,7 +168,7 @@ func basic(user, password string) string {
 
 // exchange sends bytes and reads an HTTP response.
 func exchange(c net.Conn, bytes string) (a answer) {
-	_ = c.SetDeadline(time.Now().Add(patience))
+	_ = c.SetDeadline(time.Now().Add(testtime.Patience))
 	if _, err := io.WriteString(c, bytes); err != nil {
 		return answer{err: err}
 	}

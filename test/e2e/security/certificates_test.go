@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/cairn-kv/cairn/test/certs"
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // door is a listener, and the clients that it must accept.
@@ -43,7 +43,7 @@ func doors() []door {
 
 // knock requests the page over HTTP.
 func (d door) knock(w *world, c *tls.Config) outcome {
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", d.addr(w), c)
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: testtime.Patience}, "tcp", d.addr(w), c)
 	if err != nil {
 		return refused(err)
 	}
@@ -176,4 +176,4 @@ func certificateAttempts() (out []attempt) {
 	return out
 }
 
-var _ = process.Patience
+var _ = testtime.Patience

@@ -25,6 +25,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // house is one member without TLS. It has the v3 users root and eve. Eve has all permissions below
@@ -39,7 +40,7 @@ func newHouse(t *testing.T, flags ...string) *house {
 		append([]string{"--bcrypt-cost", "4", "--auth-token-ttl", "3600"}, flags...)...)}
 	h.Start("--initial-cluster", "a="+h.PeerURL())
 	c := h.as(t, "", "")
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	for _, u := range []string{"root", "eve"} {
 		_, err := c.UserAdd(ctx, u, u+"-pw")
 		require.NoError(t, err)
@@ -66,7 +67,7 @@ func newHouse(t *testing.T, flags ...string) *house {
 // as returns a client that is logged in as a user.
 func (h *house) as(t testing.TB, name, password string) *clientv3.Client {
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{h.URL()}, Username: name,
-		Password: password, DialTimeout: patience, Logger: zap.NewNop()})
+		Password: password, DialTimeout: testtime.Patience, Logger: zap.NewNop()})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
@@ -76,7 +77,7 @@ func (h *house) as(t testing.TB, name, password string) *clientv3.Client {
 func (h *house) ask(t testing.TB, authorization, method, path, body string,
 	header ...string) answer {
 	t.Helper()
-	r, err := http.NewRequestWithContext(process.Within(t, patience), method, h.URL()+path,
+	r, err := http.NewRequestWithContext(testtime.Context(t), method, h.URL()+path,
 		strings.NewReader(body))
 	require.NoError(t, err)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -128,13 +129,13 @@ var looking = []string{"/v2/members", "/v2/members/leader", "/v2/machines", "/v2
 func TestAttacksOnV2(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t, "--v2-mirror-prefix", "/v2", "--log-level", "debug")
-	members, err := h.root.MemberList(process.Within(t, patience))
+	members, err := h.root.MemberList(testtime.Context(t))
 	require.NoError(t, err)
 	place := strings.NewReplacer("ID", fmt.Sprintf("%x", members.Members[0].ID), "PEER",
 		h.PeerURL())
-	token, err := h.root.Authenticate(process.Within(t, patience), "root", "root-pw")
+	token, err := h.root.Authenticate(testtime.Context(t), "root", "root-pw")
 	require.NoError(t, err)
-	eves, err := h.root.Authenticate(process.Within(t, patience), "eve", "eve-pw")
+	eves, err := h.root.Authenticate(testtime.Context(t), "eve", "eve-pw")
 	require.NoError(t, err)
 	root, eve := "Basic "+basic("root", "root-pw"), "Basic "+basic("eve", "eve-pw")
 
@@ -164,7 +165,7 @@ func TestAttacksOnV2(t *testing.T) {
 		a := h.ask(t, "Basic "+basic("root", "wrong"), "GET", path, "")
 		require.Equal(t, 401, a.status, a.body)
 	}
-	now, err := h.root.MemberList(process.Within(t, patience))
+	now, err := h.root.MemberList(testtime.Context(t))
 	require.NoError(t, err)
 	require.Len(t, now.Members, 1)
 
@@ -182,10 +183,10 @@ func TestAttacksOnV2(t *testing.T) {
 			u+"-pw"))
 		require.Less(t, a.status, 300, a.body)
 	}
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the v2 write", func() bool {
 		return h.ask(t, root, "PUT", "/v2/keys/theirs", "value=1").status < 300 &&
 			h.has(t, "/v2/theirs")
-	}, patience, 50*time.Millisecond)
+	})
 	for _, q := range []struct {
 		who, method, path, body string
 		status                  int
@@ -203,7 +204,7 @@ func TestAttacksOnV2(t *testing.T) {
 }
 
 func (h *house) has(t testing.TB, key string) bool {
-	r, err := h.root.Get(process.Within(t, patience), key)
+	r, err := h.root.Get(testtime.Context(t), key)
 	require.NoError(t, err)
 	return r.Count > 0
 }
@@ -216,7 +217,7 @@ func TestAttacksWithOldTokens(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "secret")
 	require.NoError(t, os.WriteFile(secret, []byte("a secret of the members"), 0o600))
 	h := newHouse(t, "--auth-token", "jwt,sign-method=HS256,ttl=1h,priv-key="+secret)
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	token := func(user, password string) string {
 		r, err := h.root.Authenticate(ctx, user, password)
 		require.NoError(t, err)
@@ -267,7 +268,7 @@ func TestAttacksWithOldTokens(t *testing.T) {
 func TestAttacksLeaveNoTrace(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t, "--quota-backend-bytes", "100000000")
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	index := func() uint64 {
 		s, err := h.root.Status(ctx, h.URL())
 		require.NoError(t, err)
@@ -338,7 +339,7 @@ func TestAttacksLeaveNoTrace(t *testing.T) {
 func TestAttacksOnRates(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	out, err := exec.CommandContext(ctx, process.Binary, "ctl", "--endpoints", h.URL(), "--user",
 		"root:root-pw", "limit", "set", "--prefix", "eve/", "--writes-per-second",
 		"2").CombinedOutput()
@@ -385,7 +386,8 @@ func TestAttacksWithFalseTokens(t *testing.T) {
 		a := h.ask(t, "aaaaaaaaaaaaaaaa.99999999", "POST", "/v3/kv/range", `{"key":"YQ=="}`)
 		require.Equal(t, 401, a.status, a.body)
 	}
-	require.Less(t, time.Since(began), patience, "the server has waited for the log entry of each token")
+	require.Less(t, time.Since(began), testtime.Patience,
+		"the server has waited for the log entry of each token")
 }
 
 // TestAttacksWithoutV2: if the v2 API is off, its pages do not exist, and the pages of the member

@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-func deadline() time.Time { return time.Now().Add(patience) }
+func deadline() time.Time { return time.Now().Add(testtime.Patience) }
 
 const (
 	secretBody = `{"key":"c2VjcmV0"}`                // secret

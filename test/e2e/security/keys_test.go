@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // eve is a user who may read and write the keys below app/ and one more key, and tries to get
@@ -235,7 +235,7 @@ func keyAttempts() (out []attempt) {
 		}},
 	} {
 		out = append(out, attempt{name: right.name, run: func(w *world, t *testing.T) outcome {
-			return unless(right.do(process.Within(t, patience), w.as(t, "eve", "eve")), right.name)
+			return unless(right.do(testtime.Context(t), w.as(t, "eve", "eve")), right.name)
 		}})
 	}
 	return out

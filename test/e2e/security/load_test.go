@@ -19,6 +19,8 @@ import (
 	"google.golang.org/grpc/encoding/gzip"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // closedWithin waits until the server closes the connection.
@@ -48,7 +50,7 @@ func loadAttempts() (out []attempt) {
 				if begin != nil {
 					c = begin(w, t, c)
 				}
-				return unless(closedWithin(c, patience), "a connection that is kept")
+				return unless(closedWithin(c, testtime.Patience), "a connection that is kept")
 			}})
 	}
 	for _, d := range doors() {

@@ -14,6 +14,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // memberAttempts attack the peer port: with the certificate of a client, and with that of a member
@@ -37,7 +39,7 @@ func memberAttempts() (out []attempt) {
 				q.Header.Set(k, v)
 			}
 			way := &http.Transport{TLSClientConfig: c, DisableKeepAlives: true}
-			r, err := (&http.Client{Transport: way, Timeout: patience}).Do(q)
+			r, err := (&http.Client{Transport: way, Timeout: testtime.Patience}).Do(q)
 			if err != nil {
 				return refused(err)
 			}
@@ -78,13 +80,13 @@ func memberAttempts() (out []attempt) {
 			run: func(w *world, t *testing.T) outcome {
 				c := untrusting()
 				c.Certificates = []tls.Certificate{w.peer.TLS(t)}
-				conn, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp",
+				conn, err := tls.DialWithDialer(&net.Dialer{Timeout: testtime.Patience}, "tcp",
 					w.Members[0].Peer, c)
 				if err != nil {
 					return refused(err)
 				}
 				defer conn.Close()
-				_ = conn.SetDeadline(time.Now().Add(patience))
+				_ = conn.SetDeadline(time.Now().Add(testtime.Patience))
 				if _, err := fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n", path); err != nil {
 					return refused(err)
 				}

@@ -14,7 +14,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/test/certs"
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // rawCodec sends and receives encoded messages.
@@ -68,7 +68,7 @@ func methodAttempts() (out []attempt) {
 		} {
 			out = append(out, attempt{name: who + name, run: func(w *world, t *testing.T) outcome {
 				st, err := w.conn(t, w.Members[0], pair(w, t)).NewStream(
-					process.Within(t, patience), &grpc.StreamDesc{ClientStreams: true,
+					testtime.Context(t), &grpc.StreamDesc{ClientStreams: true,
 						ServerStreams: true}, name, grpc.ForceCodec(rawCodec{}))
 				if err != nil {
 					return refused(err)

@@ -11,28 +11,27 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func doctorSays(t *testing.T, m *process.Member, flags ...string) string {
 	args := append([]string{"doctor", "-w", "json", "--endpoints", m.URL(), "--command-timeout",
-		patience.String()}, flags...)
+		testtime.Patience.String()}, flags...)
 	out, _ := exec.CommandContext(t.Context(), process.Binary, args...).CombinedOutput()
 	return string(out)
 }
 
 func awaitLogLine(t *testing.T, m *process.Member, parts ...string) {
 	t.Helper()
-	require.EventuallyWithT(t, func(c *assert.CollectT) {
+	testtime.UntilNoError(t, "a line of the log", testtime.Assertions(func(c require.TestingT) {
 		require.Regexp(c, strings.Join(parts, ".*"), m.Out.String())
-	}, patience, 20*time.Millisecond)
+	}))
 }
 
 func TestABadRenewalShowsWhileTheClusterWorks(t *testing.T) {
@@ -50,7 +49,7 @@ func TestABadRenewalShowsWhileTheClusterWorks(t *testing.T) {
 	}
 	g.Start()
 	requireMetric := func(value string) {
-		_, page, err := m.Page("/metrics", patience)
+		_, page, err := m.Page("/metrics", testtime.Patience)
 		require.NoError(t, err)
 		require.Contains(t, page, `cairn_files_refused{files="peer-renewal"} `+value)
 	}
@@ -71,7 +70,7 @@ func TestABadRenewalShowsWhileTheClusterWorks(t *testing.T) {
 		awaitLogLine(t, m, "new connections between members fail", c.reason)
 		require.Regexp(t, "(?s)changed TLS files.*"+c.reason, doctorSays(t, m))
 		requireMetric("1")
-		_, err := m.Connect().Put(process.Within(t, patience), "k", "v")
+		_, err := m.Connect().Put(testtime.Context(t), "k", "v")
 		require.NoError(t, err)
 	}
 	ca.Issue(t, "member", local).Copy(t, files.cert, files.key)
@@ -95,10 +94,10 @@ func TestFailedLoginsAndDifferentTokenKeysShow(t *testing.T) {
 	a, b, asRoot := g.Members[0], g.Members[1], "--user=root:"+rootPassword
 	client := a.Connect()
 	for range 10 {
-		_, err := client.Authenticate(process.Within(t, patience), "root", "old")
+		_, err := client.Authenticate(testtime.Context(t), "root", "old")
 		require.ErrorContains(t, err, "invalid user ID or password")
 	}
-	login, err := client.Authenticate(process.Within(t, patience), "root", rootPassword)
+	login, err := client.Authenticate(testtime.Context(t), "root", rootPassword)
 	require.NoError(t, err)
 	_, err = pb.NewKVClient(b.Connect().ActiveConnection()).Put(bearing(t, login.Token),
 		&pb.PutRequest{Key: []byte("k")})
@@ -139,7 +138,7 @@ func TestTheSamePasswordAgainEndsNoV2Watch(t *testing.T) {
 	t.Parallel()
 	m := process.StartSingle(t, "--bcrypt-cost", "4")
 	send := func(method, path, body string) io.Reader {
-		q, err := http.NewRequestWithContext(process.Within(t, patience), method,
+		q, err := http.NewRequestWithContext(testtime.Context(t), method,
 			m.URL()+"/v2/"+path, strings.NewReader(body))
 		require.NoError(t, err)
 		q.SetBasicAuth("root", "pw")

@@ -18,13 +18,13 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // use makes the calls of a typical application, as a user with the role app.
 func use(t *testing.T, c *clientv3.Client) {
 	t.Helper()
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	watched := c.Watch(ctx, "app/", clientv3.WithPrefix())
 	_, err := c.Put(ctx, "app/k", "v")
 	require.NoError(t, err)
@@ -66,7 +66,7 @@ func TestPasswordAndCertificate(t *testing.T) {
 	// If a client has both, the user of the password counts, and not that of the certificate.
 	use(t, w.as(t, "ann", annPassword, w.clientCA.Issue(t, "root", nil)))
 	root := w.as(t, "", "", w.clientCA.Issue(t, "root", nil))
-	_, err := root.UserList(process.Within(t, patience))
+	_, err := root.UserList(testtime.Context(t))
 	require.NoError(t, err)
 	// The v2 API accepts the same certificate for its own user with this name (L-05).
 	a := w.http(t, w.Members[1], w.clientCA.Issue(t, "ann", nil), "GET", "/v2/keys/pub/key", "")
@@ -159,14 +159,14 @@ func TestSignedTokens(t *testing.T) {
 	// A change of users makes all tokens invalid, and clients get new ones by themselves.
 	c := w.as(t, "ann", annPassword)
 	use(t, c)
-	_, err = w.root.RoleAdd(process.Within(t, patience), "later")
+	_, err = w.root.RoleAdd(testtime.Context(t), "later")
 	require.NoError(t, err)
 	require.ErrorContains(t, w.own(t, w.nobody, good), rpctypes.ErrAuthOldRevision.Error())
-	_, err = c.Put(process.Within(t, patience), "app/k", "v")
+	_, err = c.Put(testtime.Context(t), "app/k", "v")
 	require.NoError(t, err)
 	use(t, w.as(t, "ann", annPassword))
-	_, err = w.root.UserDelete(process.Within(t, patience), "ann")
+	_, err = w.root.UserDelete(testtime.Context(t), "ann")
 	require.NoError(t, err)
-	_, err = c.Get(process.Within(t, patience), "app/k")
+	_, err = c.Get(testtime.Context(t), "app/k")
 	require.Error(t, err)
 }

@@ -23,11 +23,13 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // attacker dials from the address of the attacker. The client that must be served has another
 // address.
-var attacker = &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}, Timeout: patience}
+var attacker = &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)},
+	Timeout: testtime.Patience}
 
 // TestAttacksOnPlaces: one address uses all connections of a member, idle ones and busy ones. Other
 // clients and monitoring still get connections.
@@ -40,7 +42,7 @@ func TestAttacksOnPlaces(t *testing.T) {
 	p.Start("--listen-metrics-urls", "http://"+metrics)
 	health := func(addr string) {
 		c := http.Client{Transport: &http.Transport{DisableKeepAlives: true},
-			Timeout: patience}
+			Timeout: testtime.Patience}
 		r, err := c.Get("http://" + addr + "/health")
 		require.NoError(t, err)
 		_ = r.Body.Close()
@@ -64,7 +66,7 @@ func TestAttacksOnPlaces(t *testing.T) {
 		health(p.Client)
 		health(metrics)
 	}
-	_, err := p.root.Put(process.Within(t, patience), "k", "v")
+	_, err := p.root.Put(testtime.Context(t), "k", "v")
 	require.NoError(t, err)
 }
 
@@ -105,10 +107,10 @@ func TestAttacksOnLogins(t *testing.T) {
 	other, err := grpc.NewClient(p.Client, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	defer other.Close()
-	_, err = pb.NewAuthClient(other).Authenticate(process.Within(t, patience),
+	_, err = pb.NewAuthClient(other).Authenticate(testtime.Context(t),
 		&pb.AuthenticateRequest{Name: "eve", Password: rootPassword})
 	require.NoError(t, err)
-	_, err = p.root.UserAdd(process.Within(t, patience), "new", "new")
+	_, err = p.root.UserAdd(testtime.Context(t), "new", "new")
 	require.NoError(t, err)
 	require.Less(t, checked.Load()-before, int64(guessers/2), "they waited behind the guesses")
 }
@@ -136,7 +138,7 @@ func TestAttacksOnTheAuditLog(t *testing.T) {
 	defer conn.Close()
 	require.NoError(t, many(10, func() error {
 		for range 50 {
-			if _, err := pb.NewKVClient(conn).Put(process.Within(t, patience),
+			if _, err := pb.NewKVClient(conn).Put(testtime.Context(t),
 				&pb.PutRequest{Key: []byte(key)}); err == nil {
 				return errors.New("a put without a name")
 			}

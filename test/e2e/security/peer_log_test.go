@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"regexp"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Scripts wait for this line of etcd.
@@ -31,13 +31,14 @@ func TestTheLogNamesARefusedPeer(t *testing.T) {
 		}
 		require.NoError(t, ask(own), flag)
 		require.Error(t, ask(ca.Issue(t, "stranger", local)), flag)
-		require.Eventually(t, func() bool { return line.MatchString(m.Out.String()) },
-			patience, 10*time.Millisecond, "%s: %s", flag, m.Out)
+		testtime.Until(t, "the log of "+flag, func() bool {
+			return line.MatchString(m.Out.String())
+		})
 	}
 }
 
 func getOverTLS(url string, cfg *tls.Config) error {
-	c := http.Client{Timeout: patience,
+	c := http.Client{Timeout: testtime.Patience,
 		Transport: &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true}}
 	r, err := c.Get(url)
 	if err != nil {

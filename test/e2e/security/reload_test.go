@@ -19,6 +19,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // fileSet has the names of files that a member reads. The test changes their content.
@@ -82,7 +83,7 @@ func TestEverythingIsRenewed(t *testing.T) {
 	}
 	connect := func() *clientv3.Client {
 		c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: cfg,
-			DialTimeout: patience, Logger: zap.NewNop()})
+			DialTimeout: testtime.Patience, Logger: zap.NewNop()})
 		require.NoError(t, err)
 		return c
 	}
@@ -108,12 +109,12 @@ func TestEverythingIsRenewed(t *testing.T) {
 	more := func(n int64) {
 		t.Helper()
 		from := calls.Load()
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "more writes", func() bool {
 			return calls.Load() >= from+n
-		}, patience, 10*time.Millisecond, "writes stand still")
+		})
 		c := connect() // new clients can connect at every step
 		defer c.Close()
-		_, err := c.Get(process.Within(t, patience), "k/0")
+		_, err := c.Get(testtime.Context(t), "k/0")
 		require.NoError(t, err)
 	}
 	more(50)
@@ -165,10 +166,10 @@ func TestEverythingIsRenewed(t *testing.T) {
 	m.Start()
 	c := connect()
 	defer c.Close()
-	require.Eventually(t, func() bool {
+	testtime.UntilNoError(t, "a write", func() error {
 		_, err := c.Put(process.Within(t, time.Second), "k", "v")
-		return err == nil
-	}, patience, 50*time.Millisecond)
+		return err
+	})
 	m.Stop()
 	old.Issue(t, "old", local).Copy(t, peer[2].cert, peer[2].key)
 	_ = os.RemoveAll(m.Dir)
@@ -187,7 +188,7 @@ func TestOwnCertificates(t *testing.T) {
 		g.Members = append(g.Members, m)
 	}
 	g.Start()
-	_, err := g.Connect().Put(process.Within(t, patience), "k", "v")
+	_, err := g.Connect().Put(testtime.Context(t), "k", "v")
 	require.NoError(t, err)
 	g.Agree()
 	m := g.Members[0]
@@ -201,6 +202,6 @@ func TestOwnCertificates(t *testing.T) {
 	pool := certs.NewCA(t, "none").Pool()
 	require.True(t, pool.AppendCertsFromPEM(after))
 	m.TLS = &tls.Config{RootCAs: pool}
-	_, err = g.Connect(m).Get(process.Within(t, patience), "k")
+	_, err = g.Connect(m).Get(testtime.Context(t), "k")
 	require.NoError(t, err, "clients can verify the certificate")
 }

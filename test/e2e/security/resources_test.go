@@ -31,6 +31,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var strict = flag.Bool("strict", false,
@@ -49,12 +50,12 @@ func newPrey(t *testing.T, flags ...string) *prey {
 	p := &prey{Member: m, t: t}
 	dial := func(name, password string) *clientv3.Client {
 		c, err := clientv3.New(clientv3.Config{Endpoints: []string{m.URL()}, Username: name,
-			Password: password, DialTimeout: patience, Logger: zap.NewNop()})
+			Password: password, DialTimeout: testtime.Patience, Logger: zap.NewNop()})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = c.Close() })
 		return c
 	}
-	c, ctx := dial("", ""), process.Within(t, patience)
+	c, ctx := dial("", ""), testtime.Context(t)
 	for _, name := range []string{"root", "eve"} {
 		_, err := c.UserAdd(ctx, name, rootPassword)
 		require.NoError(t, err)
@@ -92,7 +93,7 @@ func (p *prey) suffers(attack func()) (peak int, puts []time.Duration) {
 	quit, done := make(chan struct{}), make(chan error, 1)
 	go func() {
 		for {
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 			began := time.Now()
 			_, err := p.root.Put(ctx, "work", "x")
 			cancel()
@@ -141,14 +142,18 @@ func (p *prey) inUse() int {
 }
 
 // recovers waits until a measure of the member's memory has fallen to the given MiB.
-func (p *prey) recovers(memory func() int, most int, within time.Duration) {
+func (p *prey) recovers(memory func() int, most int) (took time.Duration) {
 	p.t.Helper()
 	began := time.Now()
-	for n := memory(); n > most; n = memory() {
-		require.Less(p.t, time.Since(began), within, "the member keeps %d MiB", n)
-		time.Sleep(50 * time.Millisecond)
-	}
-	p.t.Logf("back at %d MiB after %v", memory(), time.Since(began).Round(time.Millisecond))
+	testtime.UntilNoError(p.t, "less memory", func() error {
+		if n := memory(); n > most {
+			return fmt.Errorf("the member keeps %d MiB", n)
+		}
+		return nil
+	})
+	took = time.Since(began)
+	p.t.Logf("back at %d MiB after %v", memory(), took.Round(time.Millisecond))
+	return took
 }
 
 // h2 is an HTTP/2 connection. The test writes its frames.
@@ -163,7 +168,7 @@ func (p *prey) h2(settings ...http2.Setting) *h2 {
 	c, err := net.Dial("tcp", p.Client)
 	require.NoError(p.t, err)
 	p.t.Cleanup(func() { _ = c.Close() })
-	_ = c.SetDeadline(time.Now().Add(2 * patience))
+	_ = c.SetDeadline(time.Now().Add(testtime.Patience))
 	h := &h2{Conn: c, Framer: http2.NewFramer(c, c), gone: make(chan struct{})}
 	h.AllowIllegalWrites = true
 	_, _ = io.WriteString(c, http2.ClientPreface)
@@ -223,12 +228,12 @@ func (p *prey) ask(method string, b []byte) error {
 	defer h.Close()
 	_ = errors.Join(h.begin(1, callOf(method), false), h.body(1, len(b), b),
 		h.WriteData(1, true, nil))
-	return wait(func() bool { return h.refs.Load() >= 1 })
+	return h.awaitRefusals(1)
 }
 
 // refused waits until the server has ended n streams.
 func (h *h2) refused(n int64) error {
-	if wait(func() bool { return h.refs.Load() >= n }) != nil {
+	if h.awaitRefusals(n) != nil {
 		return fmt.Errorf("only %d streams are refused, not %d", h.refs.Load(), n)
 	}
 	return nil
@@ -239,7 +244,7 @@ func (h *h2) closed() error {
 	select {
 	case <-h.gone:
 		return nil
-	case <-time.After(patience):
+	case <-time.After(testtime.Patience):
 		return errors.New("the connection is still open")
 	}
 }
@@ -306,7 +311,7 @@ func raids() []raid {
 					return nil
 				}
 			}
-			if err := wait(func() bool { return h.refs.Load() >= 1000 }); err != nil {
+			if err := h.awaitRefusals(1000); err != nil {
 				return fmt.Errorf("only %d of 1000 streams are refused", h.refs.Load())
 			}
 			return nil
@@ -367,7 +372,7 @@ func raids() []raid {
 					return nil
 				}
 			}
-			return wait(func() bool { return h.refs.Load() >= 50_000 })
+			return h.awaitRefusals(50_000)
 		}},
 		{"windows that cannot be", usual, func(p *prey) error {
 			return p.h2(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1<<32 - 1}).closed()
@@ -385,7 +390,7 @@ func raids() []raid {
 			}
 			_ = errors.Join(h.begin(1, rangeCall, false), h.body(1, 2, []byte{0x0a, 0}),
 				h.WriteData(1, true, nil))
-			return wait(func() bool { return h.refs.Load() >= 1 })
+			return h.awaitRefusals(1)
 		}},
 		{"a length of 4 GB", usual, func(p *prey) error {
 			h := p.h2()
@@ -393,7 +398,7 @@ func raids() []raid {
 				_ = h.begin(1+2*i, rangeCall, false)
 				_ = h.body(1+2*i, 1<<32-1, make([]byte, 1000))
 			}
-			if err := wait(func() bool { return h.refs.Load() >= 1000 }); err != nil {
+			if err := h.awaitRefusals(1000); err != nil {
 				return fmt.Errorf("only %d of 1000 streams are refused", h.refs.Load())
 			}
 			return nil
@@ -431,7 +436,7 @@ func raids() []raid {
 					return err
 				}
 			}
-			_, err := p.root.Put(process.Within(p.t, patience), "work", strings.Repeat("x", 1<<20))
+			_, err := p.root.Put(testtime.Context(p.t), "work", strings.Repeat("x", 1<<20))
 			return err
 		}},
 		{"streams without a message", usual, func(p *prey) error {
@@ -447,7 +452,7 @@ func raids() []raid {
 			h := p.h2()
 			_ = errors.Join(h.begin(1, callOf("etcdserverpb.KV/Range"), false),
 				h.body(1, 2, []byte{0x0a, 0}))
-			return wait(func() bool { return h.refs.Load() >= 1 })
+			return h.awaitRefusals(1)
 		}},
 		{"two hosts, capitals, connection headers", usual, func(p *prey) error {
 			for _, more := range [][]string{{":authority", "b"}, {"Host", "b"},
@@ -455,7 +460,7 @@ func raids() []raid {
 				h := p.h2()
 				_ = errors.Join(h.begin(1, callOf(pb.KV_Range_FullMethodName, more...), false),
 					h.body(1, 2, []byte{0x0a, 0}))
-				if err := wait(func() bool { return h.refs.Load() >= 1 }); err != nil {
+				if err := h.awaitRefusals(1); err != nil {
 					return fmt.Errorf("%q: %w", more, err)
 				}
 			}
@@ -484,7 +489,7 @@ func raids() []raid {
 		}},
 		{"txns of a million comparisons as JSON", usual, func(p *prey) error {
 			body := `{"compare":[{}` + strings.Repeat(",{}", 900_000) + `]}`
-			login, err := p.root.Authenticate(process.Within(p.t, patience), "root", rootPassword)
+			login, err := p.root.Authenticate(testtime.Context(p.t), "root", rootPassword)
 			if err != nil {
 				return err
 			}
@@ -524,7 +529,7 @@ func raids() []raid {
 				defer c.Close()
 				_, _ = fmt.Fprintf(c, "GET /version HTTP/1.1\r\nHost: %s\r\nX: ", p.Client)
 				_, _ = c.Write(bytes.Repeat([]byte("x"), 900_000))
-				if closedWithin(c, patience) == nil {
+				if closedWithin(c, testtime.Patience) == nil {
 					return errors.New("the connection is still open")
 				}
 				return nil
@@ -549,7 +554,7 @@ func raids() []raid {
 				defer c.Close()
 				_, _ = fmt.Fprintf(c, "PUT /v2/keys/x HTTP/1.1\r\nHost: %s\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 10000000\r\n\r\n", p.Client)
 				_, _ = c.Write(make([]byte, 9_000_000))
-				if closedWithin(c, patience) == nil {
+				if closedWithin(c, testtime.Patience) == nil {
 					return errors.New("the connection is still open")
 				}
 				return nil
@@ -558,7 +563,7 @@ func raids() []raid {
 		// The responses share 256 MiB, and some hundreds of them are encoded. This attack is the
 		// last one: Go returns memory slowly, so it would count for the next attacks too.
 		{"answers that nobody reads", 900, func(p *prey) error {
-			ctx := process.Within(p.t, patience)
+			ctx := testtime.Context(p.t)
 			for i := range 100 {
 				var ops []clientv3.Op
 				for j := range 100 {
@@ -587,14 +592,15 @@ func raids() []raid {
 				}
 			}
 			// Other calls wait for the memory.
-			return wait(func() bool {
-				select {
-				case <-h.gone:
-					return false
-				default:
-					return h.refs.Load() >= 300
-				}
-			})
+			if err := h.awaitRefusals(300); err != nil {
+				return err
+			}
+			select {
+			case <-h.gone:
+				return errors.New("the member has closed the connection")
+			default:
+				return nil
+			}
 		}},
 	}
 }
@@ -618,15 +624,6 @@ func many(n int, f func() error) error {
 	for err := range errs {
 		if err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-func wait(f func() bool) error {
-	for end := time.Now().Add(patience); !f(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			return errors.New("nothing has happened")
 		}
 	}
 	return nil
@@ -658,13 +655,22 @@ func TestAttacksOnMemory(t *testing.T) {
 			}
 		})
 		if p.t = t; *strict { // the connections of the attack are closed now
-			p.recovers(p.resident, 128, 10*time.Second)
+			require.Less(t, p.recovers(p.resident, 128), 10*time.Second)
 		}
 	}
 	t.Logf("%d puts, p99 %v", len(all), percentile(all, 99))
 	if *strict {
 		require.Less(t, percentile(all, 99), 2*time.Second, "p99 of all puts")
 	}
-	p.recovers(p.inUse, 96, patience) // with the keys that the test has written
+	p.recovers(p.inUse, 96) // with the keys that the test has written
 	require.NotContains(t, p.Out.String(), "panic")
+}
+
+func (h *h2) awaitRefusals(n int64) error {
+	return testtime.Poll(context.Background(), func() error {
+		if got := h.refs.Load(); got < n {
+			return fmt.Errorf("%d of %d refusals", got, n)
+		}
+		return nil
+	})
 }

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -18,6 +17,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func setRootPassword(password string, members ...*process.Member) {
@@ -38,14 +38,14 @@ func readLocally(t *testing.T, m *process.Member) error {
 		Key:          []byte("secret"),
 		Serializable: true,
 	}
-	_, err = pb.NewKVClient(conn).Range(process.Within(t, patience), q, grpc.WaitForReady(true))
+	_, err = pb.NewKVClient(conn).Range(testtime.Context(t), q, grpc.WaitForReady(true))
 	return rpctypes.Error(err)
 }
 
 func TestMembersWithARootPasswordAreNeverOpen(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3, "--bcrypt-cost", "4")
-	_, err := g.Members[0].Connect().Put(process.Within(t, patience), "secret", treasure)
+	_, err := g.Members[0].Connect().Put(testtime.Context(t), "secret", treasure)
 	require.NoError(t, err)
 	for _, m := range g.Members {
 		m.Stop()
@@ -66,7 +66,7 @@ func TestMembersWithARootPasswordAreNeverOpen(t *testing.T) {
 	first.Stop()
 	setRootPassword("another", first)
 	first.Start()
-	got, err := first.Connect(withRootPassword).Get(process.Within(t, patience), "secret")
+	got, err := first.Connect(withRootPassword).Get(testtime.Context(t), "secret")
 	require.NoError(t, err)
 	require.Equal(t, treasure, string(got.Kvs[0].Value))
 }
@@ -80,10 +80,10 @@ func TestAMemberWithABadRootPasswordStaysClosed(t *testing.T) {
 
 	setRootPassword(strings.Repeat("x", 73), m)
 	m.Launch(initial...)
-	require.Eventually(t, func() bool {
-		_, body, _ := m.Page("/readyz", patience)
+	testtime.Until(t, "the reason", func() bool {
+		_, body, _ := m.Page("/readyz", testtime.Patience)
 		return strings.Contains(body, "cannot turn authentication on")
-	}, patience, 10*time.Millisecond)
+	})
 	require.ErrorContains(t, readLocally(t, m), "cannot turn authentication on")
 }
 
@@ -94,10 +94,10 @@ func TestOnlyTheFirstStartNeedsTheFileWithTheRootPassword(t *testing.T) {
 	m.Env = []string{"CAIRN_ROOT_PASSWORD_FILE=" + file}
 	waits := func(reason string) {
 		t.Helper()
-		require.Eventually(t, func() bool {
-			_, body, _ := m.Page("/readyz", patience)
+		testtime.Until(t, reason, func() bool {
+			_, body, _ := m.Page("/readyz", testtime.Patience)
 			return strings.Contains(body, reason)
-		}, patience, 10*time.Millisecond)
+		})
 		require.ErrorContains(t, readLocally(t, m), "cannot turn authentication on")
 	}
 	m.Launch("--initial-cluster", "a="+m.PeerURL(), "--bcrypt-cost", "4")
@@ -112,9 +112,9 @@ func TestOnlyTheFirstStartNeedsTheFileWithTheRootPassword(t *testing.T) {
 	require.NoError(t, os.Remove(file))
 	m.Start()
 	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
-	_, err := m.Connect(withRootPassword).Get(process.Within(t, patience), "secret")
+	_, err := m.Connect(withRootPassword).Get(testtime.Context(t), "secret")
 	require.NoError(t, err)
-	_, err = m.Connect().Authenticate(process.Within(t, patience), "root", rootPassword+"\n")
+	_, err = m.Connect().Authenticate(testtime.Context(t), "root", rootPassword+"\n")
 	require.NoError(t, err, "the jobs of the chart send all bytes of the secret")
 }
 
@@ -122,7 +122,7 @@ func TestOnlyARestoreUndoesAuthDisable(t *testing.T) {
 	t.Parallel()
 	m := process.NewMember(t, "a")
 	initial := []string{"--initial-cluster", "a=" + m.PeerURL(), "--bcrypt-cost", "4"}
-	ctx := process.Within(t, 3*patience)
+	ctx := testtime.Context(t)
 
 	// A crash can leave this state, and so can another member that is just turning it on.
 	m.Start(initial...)
@@ -168,7 +168,7 @@ func TestBitnamisPasswordSparesOnlyAStoreThatWasUsed(t *testing.T) {
 		m := process.NewMember(t, "a")
 		m.Start("--initial-cluster", "a="+m.PeerURL())
 		if used {
-			_, err := m.Connect().Put(process.Within(t, patience), "key", "value")
+			_, err := m.Connect().Put(testtime.Context(t), "key", "value")
 			require.NoError(t, err)
 		}
 		m.Stop()

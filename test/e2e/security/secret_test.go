@@ -27,6 +27,7 @@ import (
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/relay"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // keeper is a member whose peer port everyone can reach. Only the cluster secret protects it.
@@ -45,7 +46,7 @@ func newKeeper(t *testing.T, flags ...string) *keeper {
 	k.Member = process.NewMember(t, "keeper", append(flags, "--cluster-secret-file", file,
 		"--bcrypt-cost", "4")...)
 	k.Start("--initial-cluster", "keeper="+k.PeerURL())
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	g := &process.Group{T: t, Members: []*process.Member{k.Member}}
 	c := g.Connect()
 	s, err := c.Status(ctx, k.URL())
@@ -60,7 +61,7 @@ func newKeeper(t *testing.T, flags ...string) *keeper {
 	_, err = c.AuthEnable(ctx)
 	require.NoError(t, err)
 	k.root, err = clientv3.New(clientv3.Config{Endpoints: []string{k.URL()}, Username: "root",
-		Password: rootPassword, DialTimeout: patience})
+		Password: rootPassword, DialTimeout: testtime.Patience})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = k.root.Close() })
 	return k
@@ -79,7 +80,7 @@ func (k *keeper) forged() []byte {
 // send sends a request to the peer port over a connection that dial makes.
 func (k *keeper) send(t *testing.T, dial func(context.Context) (net.Conn, error), method,
 	path string, body io.Reader) outcome {
-	q, err := http.NewRequestWithContext(process.Within(t, patience), method, "http://"+k.Peer+path,
+	q, err := http.NewRequestWithContext(testtime.Context(t), method, "http://"+k.Peer+path,
 		body)
 	require.NoError(t, err)
 	q.Header.Set("X-Etcd-Cluster-ID", k.of)
@@ -96,7 +97,7 @@ func (k *keeper) send(t *testing.T, dial func(context.Context) (net.Conn, error)
 	}
 	defer r.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(r.Body, 4096))
-	s, err := k.root.AuthStatus(process.Within(t, patience))
+	s, err := k.root.AuthStatus(testtime.Context(t))
 	if err != nil || !s.Enabled {
 		return through("authentication is off")
 	}
@@ -209,11 +210,12 @@ func TestSecretWithOwnCertificates(t *testing.T) {
 		g.Members = append(g.Members, m)
 	}
 	g.Start()
-	_, err := g.Connect().Put(process.Within(t, patience), "k", "v")
+	_, err := g.Connect().Put(testtime.Context(t), "k", "v")
 	require.NoError(t, err)
 	g.Agree()
 	for _, with := range []*tls.Config{nil, untrusting()} {
-		c := &http.Client{Transport: &http.Transport{TLSClientConfig: with}, Timeout: patience}
+		c := &http.Client{Transport: &http.Transport{TLSClientConfig: with},
+			Timeout: testtime.Patience}
 		r, err := c.Get("https://" + g.Members[0].Peer + "/members/hashkv")
 		if err != nil {
 			continue

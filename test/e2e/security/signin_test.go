@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // The web console gets a token for the certificate of the browser. No other page does, even if
@@ -44,10 +44,10 @@ func TestSignInWithACertificate(t *testing.T) {
 	user, root := issue("cert"), issue("root")
 
 	var session struct{ Token string }
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a session", func() bool {
 		a := ask(user, "POST", nil)
 		return a.status == 200 && json.Unmarshal([]byte(a.body), &session) == nil
-	}, patience, 100*time.Millisecond)
+	})
 	read := func(key string) int {
 		return w.http(t, w.Members[1], w.nobody, "POST", "/v3/kv/range", `{"key":"`+key+`"}`,
 			"Authorization", session.Token).status
@@ -80,8 +80,7 @@ func TestSignInWithACertificate(t *testing.T) {
 	_, err = w.root.UserDelete(t.Context(), "cert")
 	require.NoError(t, err)
 	require.Equal(t, 401, ask(user, "POST", nil).status, "a removed user")
-	require.Eventually(t, func() bool { return read("b25l") == 401 },
-		patience, 50*time.Millisecond, "the token of a removed user")
+	testtime.Until(t, "the end of the token", func() bool { return read("b25l") == 401 })
 	require.Equal(t, 401, ask(w.nobody, "POST", nil).status, "no name")
 	require.Equal(t, 401, ask(issue("ghost"), "POST", nil).status, "no user")
 	require.Error(t, ask(w.otherCA.Issue(t, "root", nil), "POST", nil).err, "another authority")
@@ -90,9 +89,9 @@ func TestSignInWithACertificate(t *testing.T) {
 	require.Error(t, ask(root, "POST", nil).err, "revoked")
 
 	var lines []byte
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the audit record", func() bool {
 		lines, _ = os.ReadFile(log)
 		return strings.Contains(string(lines), `"method":"POST `+path+`","user":"cert"`)
-	}, patience, 50*time.Millisecond)
+	})
 	require.NotContains(t, string(lines), session.Token)
 }

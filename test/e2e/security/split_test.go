@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // HTTP may have separate addresses, with the same checks as the client addresses, which then serve
@@ -34,17 +34,17 @@ func TestHTTPHasItsOwnAddress(t *testing.T) {
 			cfg.Certificates = append(cfg.Certificates, p.TLS(t))
 		}
 		r, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: cfg,
-			DisableKeepAlives: true}, Timeout: patience}).Get("https://" + addr + path)
+			DisableKeepAlives: true}, Timeout: testtime.Patience}).Get("https://" + addr + path)
 		if err != nil {
 			return 0, err
 		}
 		_ = r.Body.Close()
 		return r.StatusCode, nil
 	}
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the health of "+addr, func() bool {
 		code, err := get(addr, "/health", good)
 		return err == nil && code == http.StatusOK
-	}, patience, 20*time.Millisecond, m.Out)
+	})
 	for _, path := range []string{"/version", "/metrics", "/readyz"} {
 		code, err := get(addr, path, good)
 		require.NoError(t, err)
@@ -58,7 +58,7 @@ func TestHTTPHasItsOwnAddress(t *testing.T) {
 	_, err = get(addr, "/version", bad)
 	require.Error(t, err, "a client with a revoked certificate")
 	g := &process.Group{T: t, Members: []*process.Member{m}}
-	_, err = g.Connect(m).Put(process.Within(t, patience), "k", "v")
+	_, err = g.Connect(m).Put(testtime.Context(t), "k", "v")
 	require.NoError(t, err)
 	http2Only := &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{good.TLS(t)},
 		NextProtos: []string{"h2"}, ServerName: "127.0.0.1"}

@@ -13,12 +13,12 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/test/certs"
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // steal reads a key that the caller may not read.
 func (w *world) steal(t testing.TB, p certs.Pair, token string) outcome {
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	if token != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", token)
 	}
@@ -40,21 +40,21 @@ func (w *world) own(t testing.TB, p certs.Pair, token string) error {
 // tokenAttempts use invalid and expired credentials.
 func tokenAttempts() []attempt {
 	mallory := func(t *testing.T, w *world) (token string, ctx clientv3.Auth) {
-		_, err := w.root.UserAdd(process.Within(t, patience), "mallory", "m")
+		_, err := w.root.UserAdd(testtime.Context(t), "mallory", "m")
 		require.NoError(t, err)
-		_, err = w.root.UserGrantRole(process.Within(t, patience), "mallory", "app")
+		_, err = w.root.UserGrantRole(testtime.Context(t), "mallory", "app")
 		require.NoError(t, err)
 		token = w.token(t, "mallory", "m")
 		require.NoError(t, w.own(t, w.nobody, token), "the token is valid")
 		return token, w.root
 	}
 	remove := func(t *testing.T, w *world) {
-		_, _ = w.root.UserDelete(process.Within(t, patience), "mallory")
+		_, _ = w.root.UserDelete(testtime.Context(t), "mallory")
 	}
 	password := func(user, password string) func(w *world, t *testing.T) outcome {
 		return func(w *world, t *testing.T) outcome {
 			r, err := pb.NewAuthClient(w.conn(t, w.Members[1], w.nobody)).Authenticate(
-				process.Within(t, patience), &pb.AuthenticateRequest{Name: user,
+				testtime.Context(t), &pb.AuthenticateRequest{Name: user,
 					Password: password})
 			return unless(err, r.GetToken())
 		}
@@ -86,31 +86,31 @@ func tokenAttempts() []attempt {
 		{name: "a token of before the password changed", run: func(w *world, t *testing.T) outcome {
 			token, _ := mallory(t, w)
 			defer remove(t, w)
-			_, err := w.root.UserChangePassword(process.Within(t, patience), "mallory", "n")
+			_, err := w.root.UserChangePassword(testtime.Context(t), "mallory", "n")
 			require.NoError(t, err)
 			return unless(w.own(t, w.nobody, token), "ann's key")
 		}},
 		{name: "a right that was taken back", run: func(w *world, t *testing.T) outcome {
 			token, _ := mallory(t, w)
 			defer remove(t, w)
-			_, err := w.root.UserRevokeRole(process.Within(t, patience), "mallory", "app")
+			_, err := w.root.UserRevokeRole(testtime.Context(t), "mallory", "app")
 			require.NoError(t, err)
 			return unless(w.own(t, w.nobody, token), "ann's key")
 		}},
 		{name: "the password of before", run: func(w *world, t *testing.T) outcome {
 			mallory(t, w)
 			defer remove(t, w)
-			_, err := w.root.UserChangePassword(process.Within(t, patience), "mallory", "n")
+			_, err := w.root.UserChangePassword(testtime.Context(t), "mallory", "n")
 			require.NoError(t, err)
 			return password("mallory", "m")(w, t)
 		}},
 		{name: "a deleted user that comes back with another password", run: func(w *world, t *testing.T) outcome {
 			token, _ := mallory(t, w)
 			remove(t, w)
-			_, err := w.root.UserAdd(process.Within(t, patience), "mallory", "other")
+			_, err := w.root.UserAdd(testtime.Context(t), "mallory", "other")
 			require.NoError(t, err)
 			defer remove(t, w)
-			_, err = w.root.UserGrantRole(process.Within(t, patience), "mallory", "app")
+			_, err = w.root.UserGrantRole(testtime.Context(t), "mallory", "app")
 			require.NoError(t, err)
 			return unless(w.own(t, w.nobody, token), "ann's key")
 		}},
@@ -134,7 +134,7 @@ func tokenAttempts() []attempt {
 			return unless(err, "the secret")
 		}},
 		{name: "root's name in the metadata", run: func(w *world, t *testing.T) outcome {
-			ctx := metadata.AppendToOutgoingContext(process.Within(t, patience), "user", "root",
+			ctx := metadata.AppendToOutgoingContext(testtime.Context(t), "user", "root",
 				"username", "root", "grpcgateway-authorization", "root",
 				"x-forwarded-user", "root", "x-remote-user", "root", ":authority", "root")
 			_, err := pb.NewKVClient(w.conn(t, w.Members[1], w.nobody)).Range(ctx,

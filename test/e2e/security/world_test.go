@@ -28,11 +28,10 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
-
-const patience = process.Patience
 
 // Attackers do not know rootPassword and annPassword.
 const (
@@ -107,7 +106,7 @@ func (w *world) tls(t testing.TB, pairs ...certs.Pair) *tls.Config {
 
 // settle makes the users and their keys.
 func (w *world) settle(t *testing.T) {
-	ctx := process.Within(t, patience)
+	ctx := testtime.Context(t)
 	c := w.Connect()
 	for _, u := range []struct {
 		name, password string
@@ -177,7 +176,7 @@ func (w *world) as(t testing.TB, name, password string, pairs ...certs.Pair) *cl
 		endpoints = append(endpoints, m.URL())
 	}
 	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Username: name, Password: password,
-		TLS: w.tls(t, pairs...), DialTimeout: patience, Logger: zap.NewNop()})
+		TLS: w.tls(t, pairs...), DialTimeout: testtime.Patience, Logger: zap.NewNop()})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
@@ -201,14 +200,14 @@ func (w *world) conn(t testing.TB, m *process.Member, p certs.Pair) *grpc.Client
 // token logs in as a user and returns the token.
 func (w *world) token(t testing.TB, name, password string) string {
 	r, err := pb.NewAuthClient(w.conn(t, w.Members[0], w.nobody)).Authenticate(
-		process.Within(t, patience), &pb.AuthenticateRequest{Name: name, Password: password})
+		testtime.Context(t), &pb.AuthenticateRequest{Name: name, Password: password})
 	require.NoError(t, err)
 	return r.Token
 }
 
 // bearing returns a context with a token.
 func bearing(t testing.TB, token string) context.Context {
-	return metadata.AppendToOutgoingContext(process.Within(t, patience), "token", token)
+	return metadata.AppendToOutgoingContext(testtime.Context(t), "token", token)
 }
 
 // answer is an HTTP response.
@@ -235,7 +234,8 @@ func (w *world) http(t testing.TB, m *process.Member, p certs.Pair, method, path
 
 // raw sends bytes over TLS and reads one response.
 func (w *world) raw(t testing.TB, m *process.Member, p certs.Pair, bytes string) (a answer) {
-	c, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", m.Client, w.tls(t, p))
+	c, err := tls.DialWithDialer(&net.Dialer{Timeout: testtime.Patience}, "tcp", m.Client,
+		w.tls(t, p))
 	if err != nil {
 		return answer{err: err}
 	}
@@ -256,7 +256,7 @@ func untrusting(versions ...uint16) *tls.Config {
 func (w *world) healthy(t testing.TB, m *process.Member) {
 	t.Helper()
 	c := http.Client{Transport: &http.Transport{TLSClientConfig: m.TLS, DisableKeepAlives: true},
-		Timeout: patience}
+		Timeout: testtime.Patience}
 	r, err := c.Get(m.URL() + "/health")
 	require.NoError(t, err)
 	_ = r.Body.Close()

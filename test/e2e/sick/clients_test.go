@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/faultlab"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // post returns the status of the response, or 0.
@@ -83,12 +84,16 @@ func TestOtherWatchesEndOnlyIfTheyAsk(t *testing.T) {
 	staysV3, staysV2 := watch("POST", "/v3/watch", create, false), watch("GET", v2, "", false)
 	movesV3, movesV2 := watch("POST", "/v3/watch", create, true), watch("GET", v2, "", true)
 	python := s.start("/usr/bin/python3", "watcher.py", strings.Split(s.sick.URL(), ":")[1][2:])
-	s.await("Python watches", func() bool { return strings.Contains(python.String(), "watching") })
+	testtime.Until(s.t, "Python watches", func() bool {
+		return strings.Contains(python.String(), "watching")
+	})
 	s.cause(faultlab.Isolated)
 	expect(movesV3, "cannot serve now")
 	_, err := movesV2.ReadByte()
 	require.ErrorIs(t, err, io.EOF)
-	s.await("a long fault", func() bool { return strings.Contains(python.String(), "failed") })
+	testtime.Until(s.t, "a long fault", func() bool {
+		return strings.Contains(python.String(), "failed")
+	})
 	require.Equal(t, 200, post(s.Members[0].URL()+"/v3/kv/put", `{"key":"aw==","value":"bmV3"}`))
 	require.Equal(t, 201, post(s.Members[0].URL()+"/v2/keys/k", "value=new"))
 	require.NoError(t, s.Repair())
@@ -207,7 +212,9 @@ func TestProxyOfV2(t *testing.T) {
 	const url = "http://127.0.0.1:23799"
 	s.start(cairn, "--proxy=on", "--listen-client-urls", url, "--data-dir", t.TempDir(),
 		"--initial-cluster", "a="+strings.Replace(s.sick.URL(), "2379", "2380", 1))
-	s.await("the proxy serves", func() bool { return post(url+"/v2/keys/k", "value=v") == 201 })
+	testtime.Until(s.t, "the proxy serves", func() bool {
+		return post(url+"/v2/keys/k", "value=v") == 201
+	})
 	for _, s.sick = range s.Members { // the proxy prefers one of them
 		s.cause(faultlab.Isolated)
 		require.Equal(t, 201, post(url+"/v2/keys/k", "value=v"))

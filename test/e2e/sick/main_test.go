@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -17,9 +16,8 @@ import (
 
 	"github.com/cairn-kv/cairn/test/faultlab"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-const patience = 4 * time.Minute
 
 var (
 	cairn   = os.Getenv("CAIRN_PROGRAM")
@@ -48,7 +46,7 @@ type scene struct {
 }
 
 func newScene(t *testing.T, program string, flags ...string) *scene {
-	s := &scene{t: t, ctx: process.Within(t, patience)}
+	s := &scene{t: t, ctx: testtime.Context(t)}
 	var err error
 	s.Cluster, err = faultlab.Start(s.ctx, program, flags...)
 	require.NoError(t, err)
@@ -105,11 +103,4 @@ func (s *scene) output(p *program) string {
 	<-p.ended
 	require.NoError(s.t, p.err)
 	return p.String()
-}
-
-func (s *scene) await(what string, done func() bool) {
-	s.t.Helper()
-	for ; !done(); time.Sleep(100 * time.Millisecond) {
-		require.NoError(s.t, s.ctx.Err(), what)
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/test/faultlab"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A sick voter keeps its place while any member reaches it.
@@ -29,7 +30,7 @@ func TestASpareReplacesOnlyASilentVoter(t *testing.T) {
 		"--listen-client-urls", clients, "--advertise-client-urls", clients,
 		"--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers)
 	logs := func(text string) {
-		s.await(text, func() bool { return strings.Contains(spare.String(), text) })
+		testtime.Until(s.t, text, func() bool { return strings.Contains(spare.String(), text) })
 	}
 	logs("it is a spare")
 	for _, fault := range []faultlab.Fault{faultlab.LinkCut, faultlab.LittleDisk} {

@@ -22,6 +22,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // megabytes returns a value of the process from /proc, in megabytes.
@@ -172,7 +174,7 @@ func TestClientsThatDoNotReadAreDisconnected(t *testing.T) {
 	p := start(t)
 	fillMB(t, p.Connect(), "k", 40, 1000)
 	body := frame(t, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")})
-	ctx := within(t, 3*patience)
+	ctx := testtime.Context(t)
 	stalled := make(chan io.ReadCloser, 20)
 	for range 8 { // more than the budget allows, so some of them wait
 		go func() {

@@ -16,7 +16,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -29,6 +28,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // auditLine is the record of a call in the audit log.
@@ -61,7 +62,7 @@ func readAudit(t *testing.T, path string) (out []auditLine) {
 // findAudit waits for a record for which f returns true.
 func findAudit(t *testing.T, path, what string, f func(*auditLine) bool) (found auditLine) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the record of "+what, func() bool {
 		for _, a := range readAudit(t, path) {
 			if f(&a) {
 				found = a
@@ -69,7 +70,7 @@ func findAudit(t *testing.T, path, what string, f func(*auditLine) bool) (found 
 			}
 		}
 		return false
-	}, patience, 5*time.Millisecond, "there is no record of %s", what)
+	})
 	return found
 }
 
@@ -120,7 +121,7 @@ func TestNoSecretGetsOut(t *testing.T) {
 	)
 	path := filepath.Join(t.TempDir(), "audit.log")
 	p := start(t, "--audit-log", path, "--audit-log-level=all", "--log-level=debug", "--enable-pprof")
-	c, ctx := p.Connect(), within(t, 2*patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	var told strings.Builder // the texts of all errors
 	say := func(err error) {
 		if err != nil {
@@ -435,7 +436,7 @@ func TestEveryMethodIsRecorded(t *testing.T) {
 			body, err = proto.Marshal(msg.Interface())
 			require.NoError(t, err)
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 		var answer []byte
 		if !m.stream {
 			_ = conn.Invoke(metadata.AppendToOutgoingContext(ctx, "token", secret), m.name, &body,

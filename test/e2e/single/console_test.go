@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A browser that asks for the first page of a member gets the web console. Other programs get what
@@ -91,10 +91,10 @@ func TestInspectOffRecordsNothing(t *testing.T) {
 		for method, recorded := range map[string]string{
 			"cluster": "happenings", "tree": "sizes_since", "leases": "owner", "history": "address",
 		} {
-			require.Eventually(t, func() bool {
+			testtime.Until(t, flag+": "+recorded, func() bool {
 				answer := call("/cairn/v1/inspect/"+method, `{"key":"YQ=="}`)
 				return strings.Contains(answer, recorded) == on
-			}, process.Patience, 50*time.Millisecond, "%s: %s", flag, recorded)
+			})
 		}
 		require.Contains(t, call("/cairn/v1/inspect/tree", "{}"), "YQ==")
 		_, stacks := fetch(t, p.URL()+"/debug/pprof/goroutine?debug=2")
@@ -115,14 +115,14 @@ func TestPrefixMetrics(t *testing.T) {
 			}
 		}
 	}
-	require.EventuallyWithT(t, func(c *assert.CollectT) {
+	testtime.UntilNoError(t, "the metrics", testtime.Assertions(func(c require.TestingT) {
 		_, page := fetch(t, with.URL()+"/metrics")
 		assert.Contains(c, page, `cairn_prefix_bytes{prefix="app/pods/"} 100`+"\n")
 		assert.Contains(c, page, `cairn_prefix_keys{prefix="bytes\\xff/"} 5`+"\n")
 		assert.Contains(c, page, `cairn_prefix_reads{prefix="app/pods/"} 0`+"\n")
 		assert.Regexp(c, `cairn_prefix_writes\{prefix="app/pods/"\} [0.]*[1-9]`, page)
 		assert.Equal(c, 3, strings.Count(page, "cairn_prefix_keys{"))
-	}, process.Patience, 100*time.Millisecond)
+	}))
 	_, page := fetch(t, without.URL()+"/metrics")
 	require.NotContains(t, page, "cairn_prefix_")
 }

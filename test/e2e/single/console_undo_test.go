@@ -10,12 +10,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // undoPage calls the routes of the console's page Undo, and changes keys as another client.
@@ -177,9 +177,9 @@ func TestConsoleUndoHasThePermissionsOfItsCaller(t *testing.T) {
 	q["keys"] = tickedKeys("app/own secret")
 	p.ask(http.StatusOK, "apply", "app/", q)
 	p.requireKeys("app/own=1")
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the user of the write", func() bool {
 		return p.ask(http.StatusOK, "runs", "app/", q).Runs[0].User == "ann"
-	}, process.Patience, 50*time.Millisecond, "the audit log has the write as hers")
+	})
 }
 
 func TestConsoleUndoRefuses(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -20,7 +21,7 @@ func reconnectSoon(cfg *clientv3.Config) {
 	const pause = 20 * time.Millisecond
 	cfg.DialOptions = append(cfg.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: pause, Multiplier: 1, MaxDelay: pause},
-		MinConnectTimeout: patience,
+		MinConnectTimeout: testtime.Patience,
 	}))
 }
 
@@ -48,7 +49,7 @@ func restartUnderLoad(t *testing.T, p server, rounds int, end func()) {
 	c := workload.Etcd(p.Connect())
 	l.Finish(c)
 	late := l.Watch(t.Context(), c, l.Prefix, 2)
-	require.NoError(t, late.Check(within(t, patience)))
+	require.NoError(t, late.Check(testtime.Context(t)))
 	for i, e := range late.Events() {
 		require.EqualValues(t, i+2, e.Kv.ModRevision, "the history has a gap")
 	}

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // segments returns the files of the log, oldest first.
@@ -40,7 +41,7 @@ func written(t *testing.T, file string) (data []byte, n int) {
 func fill(t *testing.T, c *clientv3.Client, n int) {
 	t.Helper()
 	for i := range n {
-		_, err := c.Put(within(t, patience), fmt.Sprintf("key%d", i), strings.Repeat("x", 100))
+		_, err := c.Put(testtime.Context(t), fmt.Sprintf("key%d", i), strings.Repeat("x", 100))
 		require.NoError(t, err)
 	}
 }
@@ -98,7 +99,7 @@ func TestACorruptLogIsRefused(t *testing.T) {
 	data[at] ^= 0x10
 	require.NoError(t, os.WriteFile(file, data, 0o600))
 	p.Start()
-	get, err := p.Connect().Get(within(t, patience), "key", clientv3.WithPrefix(),
+	get, err := p.Connect().Get(testtime.Context(t), "key", clientv3.WithPrefix(),
 		clientv3.WithCountOnly())
 	require.NoError(t, err)
 	require.EqualValues(t, 200, get.Count)
@@ -124,13 +125,13 @@ func TestATornTailIsRepaired(t *testing.T) {
 	p.Start()
 	require.Contains(t, p.Out.String(), "torn")
 	c := p.Connect()
-	get, err := c.Get(within(t, patience), "key", clientv3.WithPrefix(), clientv3.WithCountOnly())
+	get, err := c.Get(testtime.Context(t), "key", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	require.NoError(t, err)
 	require.EqualValues(t, 50, get.Count)
 	fill(t, c, 60)
 	p.Kill()
 	p.Start() // the server appends to the repaired log
-	get, err = c.Get(within(t, patience), "key", clientv3.WithPrefix(), clientv3.WithCountOnly())
+	get, err = c.Get(testtime.Context(t), "key", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	require.NoError(t, err)
 	require.EqualValues(t, 60, get.Count)
 	p.Stop()

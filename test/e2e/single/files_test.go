@@ -18,6 +18,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A server that may open only few files keeps those that it needs itself, and uses the rest for
@@ -47,7 +48,7 @@ func TestConnectionsLeaveFilesToTheServer(t *testing.T) {
 		open = append(open, c)
 		_, err = io.WriteString(c, "GET /v2/keys/never?wait=true HTTP/1.1\r\nHost: localhost\r\n\r\n")
 		require.NoError(t, err)
-		wait := patience
+		wait := testtime.Patience
 		if len(open) > 40 {
 			wait = time.Second
 		}
@@ -61,7 +62,7 @@ func TestConnectionsLeaveFilesToTheServer(t *testing.T) {
 	require.LessOrEqual(t, len(open)-1, 50)
 	fill(t, c, 2) // an existing connection still works, with all files that it needs
 	require.NoError(t, open[0].Close())
-	require.NoError(t, ask(waiting, patience))
+	require.NoError(t, ask(waiting, testtime.Patience))
 	require.NoError(t, open[1].Close())
 	for range 200 { // each client leaves its connection open
 		c, err := net.Dial("tcp", p.Client)
@@ -69,7 +70,7 @@ func TestConnectionsLeaveFilesToTheServer(t *testing.T) {
 		open = append(open, c)
 		_, err = io.WriteString(c, "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n")
 		require.NoError(t, err)
-		require.NoError(t, ask(c, patience))
+		require.NoError(t, ask(c, testtime.Patience))
 		if len(open) > 60 {
 			break
 		}

@@ -5,7 +5,6 @@ package single
 import (
 	"io"
 	"net"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestClientAndLogLearnWhyAConnectionEnds(t *testing.T) {
@@ -22,7 +22,7 @@ func TestClientAndLogLearnWhyAConnectionEnds(t *testing.T) {
 	c, err := net.Dial("tcp", m.Client)
 	require.NoError(t, err)
 	defer func() { _ = c.Close() }()
-	require.NoError(t, c.SetDeadline(time.Now().Add(process.Patience)))
+	require.NoError(t, c.SetDeadline(time.Now().Add(testtime.Patience)))
 	_, err = io.WriteString(c, http2.ClientPreface)
 	require.NoError(t, err)
 	frames := http2.NewFramer(c, c)
@@ -33,7 +33,5 @@ func TestClientAndLogLearnWhyAConnectionEnds(t *testing.T) {
 	got, err := io.ReadAll(c)
 	require.NoError(t, err)
 	require.Contains(t, string(got), "too_many_pings")
-	require.Eventually(t, func() bool {
-		return strings.Contains(m.Out.String(), "ENHANCE_YOUR_CALM too_many_pings")
-	}, process.Patience, 10*time.Millisecond)
+	m.Out.Await(t, "ENHANCE_YOUR_CALM too_many_pings")
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // systemd, Docker and log shippers read both outputs of a service and parse each line.
@@ -36,7 +37,7 @@ func TestAServicePrintsJSONOnly(t *testing.T) {
 func TestATerminalIsGreeted(t *testing.T) {
 	t.Parallel()
 	screen, terminal := openTerminal(t)
-	cmd := exec.CommandContext(within(t, patience), process.Binary, "--data-dir",
+	cmd := exec.CommandContext(testtime.Context(t), process.Binary, "--data-dir",
 		filepath.Join(t.TempDir(), "data"),
 		"--listen-client-urls", "http://127.0.0.1:0", "--advertise-client-urls", "http://127.0.0.1:1",
 		"--listen-peer-urls", "http://127.0.0.1:0")
@@ -69,7 +70,7 @@ func TestATerminalIsGreeted(t *testing.T) {
 			continue
 		}
 		command = strings.TrimSpace(command)
-		out, err := exec.CommandContext(within(t, patience), "sh", "-c", command).Output()
+		out, err := exec.CommandContext(testtime.Context(t), "sh", "-c", command).Output()
 		require.NoError(t, err, command)
 		answers = append(answers, strings.TrimSpace(string(out)))
 	}
@@ -88,7 +89,7 @@ func TestJSONOnATerminal(t *testing.T) {
 			"https://" + process.FreeAddr(t),
 	} {
 		screen, terminal := openTerminal(t)
-		cmd := exec.CommandContext(within(t, patience), process.Binary, "--log-format=json",
+		cmd := exec.CommandContext(testtime.Context(t), process.Binary, "--log-format=json",
 			"--log-level=debug", "--data-dir", t.TempDir(), "--peer-auto-tls", "--peer-client-cert-auth",
 			"--listen-client-urls", "http://127.0.0.1:0", "--advertise-client-urls", "http://127.0.0.1:1",
 			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,

@@ -8,19 +8,19 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestWatchersSurviveADeletionAndACompaction(t *testing.T) {
 	t.Parallel()
 	const keys = 20_000
-	c, ctx := process.StartSingle(t).Connect(), process.Within(t, process.Patience)
+	c, ctx := process.StartSingle(t).Connect(), testtime.Context(t)
 	check := func(_ any, err error) { require.NoError(t, err) }
 	for i := 0; i < keys; {
 		var puts []clientv3.Op
@@ -47,7 +47,7 @@ func TestWatchersSurviveADeletionAndACompaction(t *testing.T) {
 func TestSearchEnds(t *testing.T) {
 	t.Parallel()
 	m := process.StartSingle(t, process.LongTimeouts)
-	c, ctx := m.Connect(), process.Within(t, process.Patience)
+	c, ctx := m.Connect(), testtime.Context(t)
 	_, err := c.Put(ctx, "big", strings.Repeat("a", 1_500_000))
 	require.NoError(t, err)
 	search := func(ctx context.Context, text string) error {
@@ -69,8 +69,7 @@ func TestSearchEnds(t *testing.T) {
 	callers, leave := context.WithCancel(ctx)
 	takePlaces(callers)
 	leave()
-	require.Eventually(t, func() bool { return search(ctx, "big") == nil }, process.Patience,
-		10*time.Millisecond)
+	testtime.Until(t, "a free place", func() bool { return search(ctx, "big") == nil })
 	ended := takePlaces(ctx)
 	m.Stop()
 	for range 2 {
@@ -81,7 +80,7 @@ func TestSearchEnds(t *testing.T) {
 func TestUsersSeeNothingOfOtherUsers(t *testing.T) {
 	t.Parallel()
 	m := process.StartSingle(t, "--bcrypt-cost", "4")
-	c, ctx := m.Connect(), process.Within(t, process.Patience)
+	c, ctx := m.Connect(), testtime.Context(t)
 	check := func(_ any, err error) { require.NoError(t, err) }
 	for _, name := range []string{"root", "eve"} {
 		check(c.UserAdd(ctx, name, "secret"))

@@ -28,6 +28,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // rawCodec sends and receives encoded messages.
@@ -192,7 +193,7 @@ func TestHostileRequests(t *testing.T) {
 	}
 	wg.Wait()
 	p.Alive()
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	alarms, err := c.AlarmList(ctx) // requests may have raised some
 	require.NoError(t, err)
 	for _, a := range alarms.Alarms {
@@ -270,7 +271,7 @@ func TestHostileBytes(t *testing.T) {
 		"GET /v3/watch HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n", "P", "\x16\x03\x01"}
 	var conns []net.Conn
 	for i := range n {
-		c, err := net.DialTimeout("tcp", p.Client, patience)
+		c, err := net.DialTimeout("tcp", p.Client, testtime.Patience)
 		require.NoError(t, err)
 		junk := make([]byte, r.IntN(200))
 		for i := range junk {
@@ -344,7 +345,7 @@ func TestTxnWithRepeatedFields(t *testing.T) {
 		op := append(protowire.AppendBytes([]byte{nested}, txn), nested, 0)
 		txn = protowire.AppendBytes([]byte{success}, op)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	require.NoError(t, c.ActiveConnection().Invoke(ctx, pb.KV_Txn_FullMethodName, &txn, &answer,
 		grpc.ForceCodec(rawCodec{})))

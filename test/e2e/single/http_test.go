@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func (p server) get(path string) (int, string) {
@@ -98,7 +99,7 @@ func TestHTTP(t *testing.T) {
 	require.NotContains(t, r.Text(), "watch_id")
 	require.True(t, r.Scan())
 	require.Contains(t, r.Text(), `"value":"YmFy"`)
-	_, err = c.Delete(within(t, patience), "foo")
+	_, err = c.Delete(testtime.Context(t), "foo")
 	require.NoError(t, err)
 	for !strings.Contains(r.Text(), `"type":"DELETE"`) {
 		require.True(t, r.Scan(), "the watch ends early")
@@ -110,7 +111,7 @@ func TestHTTP(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--metrics", "extensive")
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	fill(t, c, 1)
 	_, err := c.Get(ctx, "k")
 	require.NoError(t, err)

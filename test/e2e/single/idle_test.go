@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // The server rejects a request whose head never ends.
@@ -23,7 +25,7 @@ func TestAnEndlessHeadIsRefused(t *testing.T) {
 	c, err := net.Dial("tcp", p.Client)
 	require.NoError(t, err)
 	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(patience))
+	_ = c.SetDeadline(time.Now().Add(testtime.Patience))
 	go func() {
 		_, err := io.WriteString(c, "GET /health HTTP/1.1\r\nHost: a\r\n")
 		for err == nil { // until the connection is closed
@@ -61,15 +63,15 @@ func TestClientsComeAndGo(t *testing.T) {
 		wg.Go(func() {
 			defer func() { <-room }()
 			c := p.Connect()
-			if _, err := c.Get(within(t, patience), "key0"); err != nil {
+			if _, err := c.Get(testtime.Context(t), "key0"); err != nil {
 				t.Error(err)
 			}
 			_ = c.Close()
 		})
 	}
 	wg.Wait()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the goroutines to end", func() bool {
 		return p.goroutines() < before+50
-	}, patience, 100*time.Millisecond)
+	})
 	p.Stop()
 }

@@ -57,7 +57,7 @@ func TestAForgottenCompactionStaysWithinTheMemory(t *testing.T) {
 
 func outgrowMemory(t *testing.T, keys int) {
 	m := process.StartSingle(t, "--memory-limit", fmt.Sprint(limitMiB, "MiB"))
-	c, ctx := m.Connect(), within(t, 8*patience)
+	c, ctx := m.Connect(), t.Context()
 	staysBelow := func(mib int64, step string) {
 		memory, err := m.Memory()
 		require.NoError(t, err)

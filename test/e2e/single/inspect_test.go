@@ -27,6 +27,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // inspector calls the Inspect service of a member, over gRPC and as JSON.
@@ -51,7 +52,7 @@ func inspectMethod(name string) protoreflect.MethodDescriptor {
 
 // grpc calls a method with the token of a user, and returns the first message of the answer.
 func (i *inspector) grpc(name, token string, q proto.Message) (proto.Message, error) {
-	ctx, cancel := context.WithCancel(process.Within(i.t, process.Patience))
+	ctx, cancel := context.WithCancel(testtime.Context(i.t))
 	defer cancel()
 	if token != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", token)
@@ -68,7 +69,7 @@ func (i *inspector) grpc(name, token string, q proto.Message) (proto.Message, er
 
 // json does the same over HTTP.
 func (i *inspector) json(name, token string, q proto.Message) (proto.Message, error) {
-	ctx, cancel := context.WithCancel(process.Within(i.t, process.Patience))
+	ctx, cancel := context.WithCancel(testtime.Context(i.t))
 	defer cancel()
 	text, err := protojson.Marshal(q)
 	require.NoError(i.t, err)
@@ -111,7 +112,7 @@ func TestInspectPermissions(t *testing.T) {
 	s := process.StartSingle(t, "--bcrypt-cost", "4", "--enable-v2=false", "--audit-log",
 		filepath.Join(t.TempDir(), "audit.log"), "--audit-log-level", "all")
 	c := s.Connect()
-	ctx := process.Within(t, process.Patience)
+	ctx := testtime.Context(t)
 	lease, err := c.Grant(ctx, 3600)
 	require.NoError(t, err)
 	for _, key := range []string{"a/1", "a/2", "b/1", "c/1/x", "c/1/y", "secret/1"} {

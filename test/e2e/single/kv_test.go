@@ -16,12 +16,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestKV(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 
 	put, err := c.Put(ctx, "k1", "a")
 	require.NoError(t, err)
@@ -104,7 +106,7 @@ func TestKV(t *testing.T) {
 func TestErrors(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--max-request-bytes", "100000")
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	_, err := c.Put(ctx, "k", "v")
 	require.NoError(t, err)
 	_, err = c.Grant(ctx, 60)
@@ -183,7 +185,7 @@ func TestErrors(t *testing.T) {
 func TestStreamOrder(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	const keys = 100 // in chunks of 10, 20, 40 and the rest
 	for i := range 2 * keys {
 		n := i * 37 % keys

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestCommandsReadMoreLargeValuesThanFitIntoAResponse(t *testing.T) {
@@ -19,10 +20,10 @@ func TestCommandsReadMoreLargeValuesThanFitIntoAResponse(t *testing.T) {
 	const keys = 100
 	m, other := process.StartSingle(t, "--memory-limit", "256MiB"), process.StartSingle(t)
 	require.NotContains(t, m.Out.String(), "have a history", "a new directory has no rollback")
-	c, ctx := m.Connect(), process.Within(t, 3*process.Patience)
+	c, ctx := m.Connect(), testtime.Context(t)
 	command := func(args ...string) *exec.Cmd {
 		return exec.CommandContext(ctx, process.Binary, append(args, "--endpoints", m.URL(),
-			"--command-timeout", process.Patience.String())...)
+			"--command-timeout", testtime.Patience.String())...)
 	}
 	cairn := func(args ...string) string {
 		out, err := command(args...).CombinedOutput()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/release"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func hashTree(t *testing.T, dir string) map[string][32]byte {
@@ -32,7 +33,7 @@ func hashTree(t *testing.T, dir string) map[string][32]byte {
 }
 
 func (p server) filledKeys() int64 {
-	got, err := p.Connect().Get(within(p.T, patience), "key", clientv3.WithPrefix())
+	got, err := p.Connect().Get(testtime.Context(p.T), "key", clientv3.WithPrefix())
 	require.NoError(p.T, err)
 	return got.Count
 }
@@ -70,7 +71,7 @@ func TestReleasesWithoutAFormatRefuse(t *testing.T) {
 	for _, commit := range []string{"bf1506c9", "bc8fa494"} {
 		program, err := release.Build(commit)
 		require.NoError(t, err)
-		out, err := exec.CommandContext(within(t, patience), program, p.Cmd.Args[1:]...).
+		out, err := exec.CommandContext(testtime.Context(t), program, p.Cmd.Args[1:]...).
 			CombinedOutput()
 		require.Error(t, err)
 		require.Contains(t, string(out), "for a newer cairn")

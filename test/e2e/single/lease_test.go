@@ -10,12 +10,13 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestLeases(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	granted := time.Now()
 	l, err := c.Grant(ctx, 100)
 	require.NoError(t, err)

@@ -3,18 +3,18 @@
 package single
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestRatesOfCalls: all calls that count for a limit are rejected with the same text. Calls that
@@ -22,7 +22,7 @@ import (
 func TestRatesOfCalls(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx := p.Connect(), within(t, 3*patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	set := func(fields map[string]any) error {
 		return c.ActiveConnection().Invoke(ctx, "/cairn.Limits/Set", limit(fields),
 			new(emptypb.Empty))
@@ -32,14 +32,14 @@ func TestRatesOfCalls(t *testing.T) {
 		"readsPerSecond": 1}))
 	until := func(what string, call func() error) {
 		t.Helper()
-		for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
-			if err := call(); err != nil {
-				require.Equal(t, codes.ResourceExhausted, status.Code(err), "%s: %v", what, err)
-				require.ErrorContains(t, err, fmt.Sprintf(`cairn: rate of prefix "a/" is 1 %s per second with a burst of 1, and is exceeded`, what))
-				return
-			}
-		}
-		t.Fatalf("%s are never refused", what)
+		var err error
+		testtime.Until(t, "a refusal of "+what, func() bool {
+			err = call()
+			return err != nil
+		})
+		require.Equal(t, codes.ResourceExhausted, status.Code(err), "%s: %v", what, err)
+		require.ErrorContains(t, err,
+			`cairn: rate of prefix "a/" is 1 `+what+" per second with a burst of 1, and is exceeded")
 	}
 	until("writes", func() error { _, err := c.Put(ctx, "a/k", "v"); return err })
 	until("writes", func() error { _, err := c.Delete(ctx, "", clientv3.WithPrefix()); return err })

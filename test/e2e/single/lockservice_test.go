@@ -21,6 +21,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // etcd's client does not have the messages of the lock and the election service, so this file
@@ -92,11 +94,11 @@ func (s *services) begin(ctx context.Context, c *clientv3.Client, method, prefix
 		_, err := s.call(ctx, method, q)
 		done <- err
 	}()
-	require.Eventually(s.t, func() bool {
+	testtime.Until(s.t, "the key of the waiter", func() bool {
 		now, err := c.Get(context.Background(), prefix, clientv3.WithPrefix(),
 			clientv3.WithCountOnly())
 		return err == nil && now.Count == before.Count+1
-	}, patience, 5*time.Millisecond)
+	})
 	select {
 	case err := <-done:
 		s.t.Fatalf("the call does not wait: %v", err)
@@ -109,7 +111,7 @@ func (s *services) begin(ctx context.Context, c *clientv3.Client, method, prefix
 func TestLockServiceAndMutex(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx, s := p.Connect(), within(t, patience), p.services(t)
+	c, ctx, s := p.Connect(), testtime.Context(t), p.services(t)
 	const lock, unlock = "/v3lockpb.Lock/Lock", "/v3lockpb.Lock/Unlock"
 	first := concurrency.NewMutex(session(t, c), "n")
 	require.NoError(t, first.Lock(ctx))
@@ -129,12 +131,12 @@ func TestLockServiceAndMutex(t *testing.T) {
 	done = s.begin(leaving, c, lock, "n/", lockRequest("n", 0))
 	leave()
 	require.Equal(t, codes.Canceled, status.Code(<-done))
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the waiter to leave", func() bool {
 		get, err := c.Get(ctx, "n/", clientv3.WithPrefix())
 		_, page := p.get("/metrics")
 		return err == nil && get.Count == 1 && string(get.Kvs[0].Key) == key &&
 			contains(page, "etcd_debugging_mvcc_watcher_total 0")
-	}, patience, 10*time.Millisecond)
+	})
 
 	// A caller whose lease ends while it waits gets an error.
 	short, err := c.Grant(ctx, 60)
@@ -162,7 +164,7 @@ func TestLockServiceAndMutex(t *testing.T) {
 func TestElectionService(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx, s := p.Connect(), within(t, patience), p.services(t)
+	c, ctx, s := p.Connect(), testtime.Context(t), p.services(t)
 	const service = "/v3electionpb.Election/"
 	st, err := s.conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, service+"Observe")
 	require.NoError(t, err)
@@ -180,10 +182,10 @@ func TestElectionService(t *testing.T) {
 			values <- part([]byte(part(a, 2)), 5)
 		}
 	}()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the watcher", func() bool {
 		_, page := p.get("/metrics")
 		return contains(page, "etcd_debugging_mvcc_watcher_total 1")
-	}, patience, 10*time.Millisecond)
+	})
 
 	one, err := c.Grant(ctx, 60)
 	require.NoError(t, err)
@@ -227,10 +229,10 @@ func TestElectionService(t *testing.T) {
 		require.Equal(t, codes.Unknown, status.Code(err))
 		require.ErrorContains(t, err, `"leader" field must be provided`)
 	}
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the second candidate", func() bool {
 		get, err := c.Get(ctx, "e/", clientv3.WithPrefix())
 		return err == nil && get.Count == 1 && string(get.Kvs[0].Key) == fmt.Sprintf("e/%x", two.ID)
-	}, patience, 10*time.Millisecond)
+	})
 	_, err = s.call(ctx, service+"Leader", bytesField(nil, 1, "nobody"))
 	require.ErrorContains(t, err, "election: no leader")
 	require.NoError(t, c.Close()) // its sessions would send requests to a stopped server
@@ -274,7 +276,7 @@ func TestLocksAndElectionsAsJSON(t *testing.T) {
 	require.NoError(t, err)
 	defer ws.Close()
 	require.NoError(t, ws.WriteMessage(websocket.TextMessage, []byte(`{"name":"ZQ=="}`)))
-	require.NoError(t, ws.SetReadDeadline(time.Now().Add(patience)))
+	require.NoError(t, ws.SetReadDeadline(time.Now().Add(testtime.Patience)))
 	_, frame, err := ws.ReadMessage()
 	require.NoError(t, err)
 	require.Contains(t, string(frame), `"value":"MQ=="`)

@@ -11,12 +11,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // withLogPipe returns a member whose stderr is a named pipe, and the end for its reader.
@@ -34,7 +34,7 @@ func withLogPipe(t *testing.T) (*process.Member, *os.File) {
 
 // compactOften makes log lines on the path of the writes.
 func compactOften(m *process.Member, times int) {
-	c, ctx := m.Connect(), within(m.T, patience)
+	c, ctx := m.Connect(), testtime.Context(m.T)
 	for i := range times {
 		put, err := c.Put(ctx, "key", fmt.Sprint(i))
 		require.NoError(m.T, err)
@@ -63,10 +63,10 @@ func TestALogWhoseReaderHasGone(t *testing.T) {
 	require.NoError(t, reader.Close())
 	compactOften(m, 3)
 	counted := regexp.MustCompile(`cairn_log_lines_dropped_total [1-9]`)
-	require.Eventually(t, func() bool {
-		resp, page, err := m.Page("/metrics", patience)
+	testtime.Until(t, "the metric", func() bool {
+		resp, page, err := m.Page("/metrics", testtime.Patience)
 		return err == nil && resp.StatusCode == http.StatusOK && counted.MatchString(page)
-	}, patience, 10*time.Millisecond)
+	})
 	m.Stop()
 }
 

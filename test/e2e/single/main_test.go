@@ -17,11 +17,6 @@ func TestMain(m *testing.M) {
 	os.Exit(process.Main(m))
 }
 
-// patience is how long a test waits for what must happen.
-const patience = process.Patience
-
-var within = process.Within
-
 // server is a cluster of one member, with helpers for the tests of this package.
 type server struct{ *process.Member }
 

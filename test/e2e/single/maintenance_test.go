@@ -22,12 +22,14 @@ import (
 	"go.etcd.io/etcd/client/v3/snapshot"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestMaintenance(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	fill(t, c, 20)
 	st, err := c.Status(ctx, p.Client)
 	require.NoError(t, err)
@@ -65,7 +67,7 @@ func TestMaintenance(t *testing.T) {
 func TestSnapshot(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	fill(t, c, 300)
 	noise := p.Connect()
 	done := make(chan struct{})
@@ -114,7 +116,7 @@ func TestSnapshot(t *testing.T) {
 func TestQuota(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--quota-backend-bytes", fmt.Sprint(2<<20))
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	value := make([]byte, 500_000) // the quota counts compressed bytes
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	var err error

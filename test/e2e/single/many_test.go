@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A thousand clients, each with a connection, a watch and a lease, get the right events.
@@ -22,7 +24,7 @@ func TestManyClients(t *testing.T) {
 		n = 5000
 	}
 	p := start(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	began := time.Now()
 	var wg sync.WaitGroup
@@ -35,7 +37,7 @@ func TestManyClients(t *testing.T) {
 			room <- struct{}{}
 			defer func() { <-room }()
 			c, err := clientv3.New(clientv3.Config{Endpoints: []string{p.Client},
-				DialTimeout: patience, Logger: zap.NewNop()})
+				DialTimeout: testtime.Patience, Logger: zap.NewNop()})
 			if err == nil {
 				connected <- c
 				err = one(ctx, c, i)
@@ -62,10 +64,10 @@ func TestManyClients(t *testing.T) {
 		_ = c.Close()
 	}
 	// The server releases the watches and connections of closed clients.
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the streams to end", func() bool {
 		_, body := p.get("/metrics")
 		return contains(body, "etcd_debugging_mvcc_watch_stream_total 0")
-	}, patience, 50*time.Millisecond)
+	})
 	p.Stop()
 }
 

@@ -33,6 +33,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var allLoads = flag.Bool("memory.all", false, "run all rows of TestMemoryLimit")
@@ -109,7 +110,7 @@ func TestMemoryLimit(t *testing.T) {
 
 func (l load) run(t *testing.T, m *process.Member) {
 	// The heaviest load needs a minute of CPU time.
-	ctx, token, body := process.Within(t, 8*process.Patience), "", l.body()
+	ctx, token, body := t.Context(), "", l.body()
 	if !l.anonymous {
 		login, err := m.Connect().Authenticate(ctx, "root", "secret")
 		require.NoError(t, err)
@@ -272,7 +273,7 @@ const (
 )
 
 func fillForLoads(t *testing.T, m *process.Member) {
-	c, ctx := m.Connect(), process.Within(t, 2*process.Patience)
+	c, ctx := m.Connect(), testtime.Context(t)
 	check := func(_ any, err error) { require.NoError(t, err) }
 	long := strings.Repeat("a", longSize)
 	for i := range goneValues {

@@ -7,13 +7,13 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A member has 80 MB of values, and 32 MiB of memory for them.
@@ -23,7 +23,7 @@ func TestMoreValuesThanMemory(t *testing.T) {
 	key := func(n int) string { return fmt.Sprintf("k/%04d", n) }
 	value := func(n int) string { return strings.Repeat(fmt.Sprintf("%04d", n), 25_000) }
 	m := process.StartSingle(t, "--memory-limit", "256MiB")
-	c, ctx := m.Connect(), process.Within(t, 2*time.Minute)
+	c, ctx := m.Connect(), testtime.Context(t)
 	for n := range keys {
 		_, err := c.Put(ctx, key(n), value(n))
 		require.NoError(t, err)

@@ -21,6 +21,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/structpb"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const (
@@ -148,7 +150,7 @@ func TestEveryMethodHasAPermission(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--bcrypt-cost", "4")
 	c := p.Connect()
-	ctx := within(t, 3*patience)
+	ctx := testtime.Context(t)
 	rs := rules()
 	protoregistry.GlobalFiles.RangeFilesByPackage("etcdserverpb",
 		func(f protoreflect.FileDescriptor) bool {
@@ -214,7 +216,7 @@ func TestEveryMethodHasAPermission(t *testing.T) {
 
 // ask sends one message. It returns the text of the error, or the error in the first response.
 func ask(t *testing.T, conn *grpc.ClientConn, method string, r rule, token string) string {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	if token != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", token)

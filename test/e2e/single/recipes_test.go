@@ -17,6 +17,8 @@ import (
 	"go.etcd.io/etcd/client/v3/mirror"
 	"go.etcd.io/etcd/client/v3/namespace"
 	"go.etcd.io/etcd/client/v3/ordering"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func session(t *testing.T, c *clientv3.Client) *concurrency.Session {
@@ -30,7 +32,7 @@ func session(t *testing.T, c *clientv3.Client) *concurrency.Session {
 func TestMutex(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	var held, most, turns atomic.Int32
 	var wg sync.WaitGroup
 	for range 8 {
@@ -64,7 +66,7 @@ func TestMutex(t *testing.T) {
 func TestElection(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	first, second := session(t, p.Connect()), session(t, p.Connect())
 	e1, e2 := concurrency.NewElection(first, "vote"), concurrency.NewElection(second, "vote")
 	observed := concurrency.NewElection(session(t, p.Connect()), "vote").Observe(ctx)
@@ -102,7 +104,7 @@ func TestElection(t *testing.T) {
 func TestSTM(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	const accounts, total = 5, 500
 	for i := range accounts {
 		_, err := c.Put(ctx, fmt.Sprintf("acc%d", i), strconv.Itoa(total/accounts))
@@ -147,7 +149,7 @@ func TestMirror(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	c := p.Connect()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	const base = 2500 // more than two pages of the syncer
 	for i := 0; i < base; i += 100 {
@@ -177,7 +179,7 @@ func TestMirror(t *testing.T) {
 func TestNamespaceAndOrdering(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	c, ctx := p.Connect(), within(t, patience)
+	c, ctx := p.Connect(), testtime.Context(t)
 	kv, w := namespace.NewKV(c.KV, "app/"), namespace.NewWatcher(c.Watcher, "app/")
 	_, err := kv.Put(ctx, "k", "v")
 	require.NoError(t, err)
@@ -215,7 +217,7 @@ func TestNamespaceAndOrdering(t *testing.T) {
 func TestLeasing(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	a, closeA, err := leasing.NewKV(p.Connect(), "lease/")
 	require.NoError(t, err)
 	defer closeA()

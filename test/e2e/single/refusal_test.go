@@ -13,6 +13,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A server that cannot start reports the reason in one line. Its exit code shows scripts the kind
@@ -44,7 +45,7 @@ func TestServersThatCannotStart(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), nil, 0o600))
-		cmd := exec.CommandContext(within(t, patience), process.Binary,
+		cmd := exec.CommandContext(testtime.Context(t), process.Binary,
 			strings.Fields(urls+c.args)...)
 		cmd.Dir = dir
 		out, err := cmd.CombinedOutput()
@@ -69,7 +70,7 @@ func TestBootstrapOptionsAreForTheFirstStart(t *testing.T) {
 	p.Stop()
 	p.Flags = []string{"--initial-cluster-state=existing", "--initial-cluster=a=http://localhost:1,b=http://localhost:2", "--initial-cluster-token=other"}
 	p.Start()
-	get, err := p.Connect().Get(within(t, patience), "key0")
+	get, err := p.Connect().Get(testtime.Context(t), "key0")
 	require.NoError(t, err)
 	require.EqualValues(t, 1, get.Count)
 	p.Stop()

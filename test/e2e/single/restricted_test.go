@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestAnswersAboutRestrictedUsers(t *testing.T) {
@@ -17,8 +18,8 @@ func TestAnswersAboutRestrictedUsers(t *testing.T) {
 	m := process.StartSingle(t, "--bcrypt-cost", "4")
 	cairn := func(line string) (string, error) {
 		out, err := exec.Command(process.Binary, append(strings.Fields(line), "--endpoints",
-			m.URL(), "--command-timeout", process.Patience.String(),
-			"--dial-timeout", process.Patience.String())...).CombinedOutput()
+			m.URL(), "--command-timeout", testtime.Patience.String(),
+			"--dial-timeout", testtime.Patience.String())...).CombinedOutput()
 		return string(out), err
 	}
 	for _, line := range []string{"put other/1 v", "limit set --prefix= --max-keys 1",

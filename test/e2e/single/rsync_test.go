@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Without --delete, the copy keeps a half-written segment, and tables and manifests of the
@@ -36,7 +37,7 @@ func TestMoveWithTwoPassesOfRsync(t *testing.T) {
 	puts := 0
 	put := func() {
 		puts++
-		_, err := c.Put(process.Within(t, process.Patience), fmt.Sprint(puts%3),
+		_, err := c.Put(testtime.Context(t), fmt.Sprint(puts%3),
 			strings.Repeat(rand.Text(), 20_000))
 		require.NoError(t, err)
 	}
@@ -53,11 +54,11 @@ func TestMoveWithTwoPassesOfRsync(t *testing.T) {
 		second, _ := filepath.Glob(filepath.Join(m.Dir, "member/wal/*1-*.wal"))
 		more = len(second) == 0
 	}
-	_, err := c.Defragment(process.Within(t, process.Patience), m.URL())
+	_, err := c.Defragment(testtime.Context(t), m.URL())
 	require.NoError(t, err)
 	restart()
 	put()
-	want, err := c.Get(process.Within(t, process.Patience), "", clientv3.WithPrefix())
+	want, err := c.Get(testtime.Context(t), "", clientv3.WithPrefix())
 	require.NoError(t, err)
 	m.Stop()
 	rsync()
@@ -68,7 +69,7 @@ func TestMoveWithTwoPassesOfRsync(t *testing.T) {
 	m.Dir = target
 	for _, warns := range []bool{true, false} {
 		m.Start()
-		got, err := m.Connect().Get(process.Within(t, process.Patience), "", clientv3.WithPrefix())
+		got, err := m.Connect().Get(testtime.Context(t), "", clientv3.WithPrefix())
 		require.NoError(t, err)
 		require.Equal(t, want.Kvs, got.Kvs)
 		m.Stop()

@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // terminate stops the server with SIGTERM. With process.LongTimeouts, it fails if the server waits
@@ -39,7 +40,7 @@ func (p server) awaitEnd() {
 	select {
 	case <-p.Ended:
 		require.True(p.T, p.Cmd.ProcessState.Success(), "%v: %s", p.Cmd.ProcessState, p.Out)
-	case <-time.After(patience):
+	case <-time.After(testtime.Patience):
 		_ = p.Cmd.Process.Signal(syscall.SIGQUIT) // prints the stacks of all goroutines
 		<-p.Ended
 		p.T.Fatalf("the server does not stop\n%s", p.Out)
@@ -58,7 +59,7 @@ func dial(t testing.TB, addr string) *grpc.ClientConn {
 func TestStopEndsStreams(t *testing.T) {
 	t.Parallel()
 	p := start(t, process.LongTimeouts)
-	ctx := within(t, 3*patience)
+	ctx := testtime.Context(t)
 	ends := make(chan error, 200)
 	n := 0
 	await := func(recv func() error) {
@@ -124,10 +125,10 @@ func TestStopEndsStreams(t *testing.T) {
 		_, err = io.WriteString(c, head)
 		require.NoError(t, err)
 	}
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the waiter of the lock", func() bool {
 		get, err := s.Client().Get(ctx, "build/", clientv3.WithPrefix())
 		return err == nil && get.Count == 2
-	}, patience, 5*time.Millisecond, "the call does not wait for the lock")
+	})
 
 	p.terminate()
 	for range n {
@@ -155,7 +156,7 @@ func dialRaw(t testing.TB, addr string) *grpc.ClientConn {
 func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 	t.Parallel()
 	p := start(t, process.LongTimeouts)
-	ctx := within(t, patience)
+	ctx := testtime.Context(t)
 	// A put over gRPC whose body has not arrived yet.
 	raw := dialRaw(t, p.Client)
 	st, err := raw.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true,
@@ -171,20 +172,20 @@ func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 	_, err = fmt.Fprintf(conn, "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\n"+
 		"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n%s", len(body), body[:10])
 	require.NoError(t, err)
-	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(testtime.Patience)))
 	responses := bufio.NewReader(conn)
 	reading, err := http.ReadResponse(responses, nil)
 	require.NoError(t, err)
 	require.Equal(t, http.StatusContinue, reading.StatusCode)
 
 	p.Signal(syscall.SIGTERM)
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the listener to close", func() bool {
 		c, err := net.Dial("tcp", p.Client)
 		if err == nil {
 			_ = c.Close()
 		}
 		return err != nil
-	}, patience, 5*time.Millisecond, "the server does not begin to stop")
+	})
 	put := []byte{0x0a, 4, 'g', 'r', 'p', 'c', 0x12, 1, 'x'}
 	require.NoError(t, st.SendMsg(&put))
 	require.NoError(t, st.CloseSend())

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Up to 0.6.0, a quiet member kept one table for each write. 50,000 are those of 12 days.
@@ -33,15 +34,15 @@ func TestAMemberJoinsTheSmallTablesOfAnEarlierRelease(t *testing.T) {
 		for key := range 100 {
 			puts = append(puts, clientv3.OpPut(fmt.Sprint("status/", key), fmt.Sprint(n)))
 		}
-		_, err := c.Txn(within(t, patience)).Then(puts...).Commit()
+		_, err := c.Txn(testtime.Context(t)).Then(puts...).Commit()
 		require.NoError(t, err)
 	}
-	want, err := c.HashKV(within(t, patience), p.Client, 0)
+	want, err := c.HashKV(testtime.Context(t), p.Client, 0)
 	require.NoError(t, err)
 	requireSameHistory := func() {
 		// The hash opens each table in one call, which can take minutes on a busy machine.
 		began := time.Now()
-		got, err := p.Connect().HashKV(within(t, 10*patience), p.Client, want.HashRevision)
+		got, err := p.Connect().HashKV(t.Context(), p.Client, want.HashRevision)
 		t.Log("the hash took", time.Since(began))
 		require.NoError(t, err)
 		require.Equal(t, want.Hash, got.Hash)
@@ -55,16 +56,15 @@ func TestAMemberJoinsTheSmallTablesOfAnEarlierRelease(t *testing.T) {
 	requireSameHistory()
 	c = p.Connect()
 	// The join begins after the first flush.
-	// Then each step must end in time, however many there are.
-	fewest, progress := countTables(t, db), time.Now()
-	for fewest > 50 {
-		_, err := c.Put(within(t, patience), "status/0", "up")
-		require.NoError(t, err)
-		if tables := countTables(t, db); tables < fewest {
-			fewest, progress = tables, time.Now()
-		}
-		require.Less(t, time.Since(progress), patience, "%d tables stay", fewest)
-		time.Sleep(200 * time.Millisecond)
+	// Each step has its own wait, because there can be many.
+	for tables := countTables(t, db); tables > 50; {
+		before := tables
+		testtime.Until(t, fmt.Sprint("fewer tables than ", before), func() bool {
+			_, err := c.Put(testtime.Context(t), "status/0", "up")
+			require.NoError(t, err)
+			tables = countTables(t, db)
+			return tables < before
+		})
 	}
 	requireSameHistory()
 	p.Stop()

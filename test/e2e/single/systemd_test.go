@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestSystemdIsTold: a unit of Type=notify is started when clients are served, and systemd knows
@@ -24,7 +24,7 @@ func TestSystemdIsTold(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", socket)
 	p := start(t)
 	p.Stop()
-	require.NoError(t, c.SetReadDeadline(time.Now().Add(process.Patience)))
+	require.NoError(t, c.SetReadDeadline(time.Now().Add(testtime.Patience)))
 	var states []string
 	for len(states) < 3 {
 		b := make([]byte, 1000)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // v2 sends a request to /v2/keys.
@@ -22,7 +24,7 @@ func v2(t testing.TB, p server, method, path, form string) (int, http.Header, st
 	if form != "" {
 		body = strings.NewReader(form)
 	}
-	r, err := http.NewRequestWithContext(within(t, patience), method, p.URL()+"/v2/keys"+path, body)
+	r, err := http.NewRequestWithContext(testtime.Context(t), method, p.URL()+"/v2/keys"+path, body)
 	require.NoError(t, err)
 	if form != "" {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -128,7 +130,7 @@ func TestV2WatchExpiryAndLocks(t *testing.T) {
 	p := start(t, "--enable-v2")
 	watch := func(path string) chan string {
 		got := make(chan string, 100)
-		req, err := http.NewRequestWithContext(within(t, patience), "GET", p.URL()+"/v2/keys"+path,
+		req, err := http.NewRequestWithContext(testtime.Context(t), "GET", p.URL()+"/v2/keys"+path,
 			nil)
 		require.NoError(t, err)
 		resp, err := http.DefaultClient.Do(req) // the headers arrive at once

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func verify(t *testing.T, p server) (out string, sound bool) {
@@ -27,16 +28,16 @@ func TestVerify(t *testing.T) {
 	p := start(t)
 	c := p.Connect()
 	fill(t, c, 500)
-	lease, err := c.Grant(within(t, patience), 600)
+	lease, err := c.Grant(testtime.Context(t), 600)
 	require.NoError(t, err)
-	_, err = c.Put(within(t, patience), "leased", "", clientv3.WithLease(lease.ID))
+	_, err = c.Put(testtime.Context(t), "leased", "", clientv3.WithLease(lease.ID))
 	require.NoError(t, err)
-	_, err = c.Delete(within(t, patience), "key1", clientv3.WithPrefix())
+	_, err = c.Delete(testtime.Context(t), "key1", clientv3.WithPrefix())
 	require.NoError(t, err)
 	fill(t, c, 300)
-	r, err := c.Get(within(t, patience), "key2")
+	r, err := c.Get(testtime.Context(t), "key2")
 	require.NoError(t, err)
-	_, err = c.Compact(within(t, patience), r.Header.Revision-100, clientv3.WithCompactPhysical())
+	_, err = c.Compact(testtime.Context(t), r.Header.Revision-100, clientv3.WithCompactPhysical())
 	require.NoError(t, err)
 	out, sound := verify(t, p)
 	require.False(t, sound, "a running member's directory is in use")

@@ -33,6 +33,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/relay"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var leaseID = regexp.MustCompile(`^lease ([0-9a-f]+) granted with TTL\(5s\)$`)
@@ -53,9 +54,9 @@ func TestRegistryWithEtcdctl(t *testing.T) {
 	began := time.Now()
 	alive := ctl(t, g, "lease", "keep-alive", id)
 	line := fmt.Sprintf("lease %s keepalived with TTL(5)\n", id)
-	soon(t, func() bool {
+	testtime.Until(t, "four renewals", func() bool {
 		return strings.Count(alive.out.String(), line) >= 4
-	}, "four renewals: %s", alive.out)
+	})
 	// The first renewal happens at once, and three more follow.
 	require.Greater(t, time.Since(began), 2500*time.Millisecond)
 
@@ -86,7 +87,7 @@ func TestRegistryWithEtcdctl(t *testing.T) {
 	n, err := strconv.ParseInt(id, 16, 64)
 	require.NoError(t, err)
 	for _, m := range g.Members {
-		r, err := g.Connect(m).TimeToLive(within(t, patience), clientv3.LeaseID(n))
+		r, err := g.Connect(m).TimeToLive(testtime.Context(t), clientv3.LeaseID(n))
 		require.NoError(t, err)
 		require.EqualValues(t, -1, r.TTL)
 	}
@@ -121,7 +122,7 @@ func echoServer(spec string) {
 			for range alive { // the channel is closed when the lease is lost
 			}
 			if stop.Err() != nil {
-				ctx, cancel := context.WithTimeout(context.Background(), patience)
+				ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 				_ = m.DeleteEndpoint(ctx, key)
 				_, _ = c.Revoke(ctx, id)
 				cancel()
@@ -189,7 +190,7 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 	all := strings.Join(urls, ",")
 	one, two, three := start(all), start(all), start(all)
 	for _, s := range []*server{one, two, three} {
-		soon(t, listed(s), "%s is registered", s.addr)
+		testtime.Until(t, fmt.Sprintf("%s is registered", s.addr), listed(s))
 	}
 	require.Len(t, keys(), 3)
 
@@ -204,7 +205,7 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 	echo := healthpb.NewHealthClient(conn)
 	call := func() (string, error) {
 		var p peer.Peer
-		_, err := echo.Check(within(t, patience), &healthpb.HealthCheckRequest{},
+		_, err := echo.Check(testtime.Context(t), &healthpb.HealthCheckRequest{},
 			grpc.Peer(&p), grpc.WaitForReady(true))
 		if err != nil {
 			return "", err
@@ -238,26 +239,26 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 			require.LessOrEqual(t, math.Abs(float64(by[s.addr]-n/len(who))), 2.0, "%v", by)
 		}
 	}
-	soon(t, serving(one, two, three), "the client calls all three")
+	testtime.Until(t, "the client calls all three", serving(one, two, three))
 	spread(300, one, two, three)
 
 	// One server is stopped.
 	require.NoError(t, two.cmd.Process.Signal(syscall.SIGTERM))
-	soon(t, unlisted(two), "who has stopped is gone")
+	testtime.Until(t, "who has stopped is gone", unlisted(two))
 	spread(200, one, three)
 
 	// One server is killed.
 	require.NoError(t, three.cmd.Process.Kill())
 	killed := time.Now()
-	soon(t, unlisted(three), "who was killed is gone")
+	testtime.Until(t, "who was killed is gone", unlisted(three))
 	// the server may have renewed its lease of 5 s up to 2 s before
 	require.Greater(t, time.Since(killed), 2*time.Second)
 	spread(100, one)
 
 	// A new server starts.
 	four := start(all)
-	soon(t, listed(four), "the new one is registered")
-	soon(t, serving(one, four), "the client calls the new one")
+	testtime.Until(t, "the new one is registered", listed(four))
+	testtime.Until(t, "the client calls the new one", serving(one, four))
 
 	// The leader of the cluster is killed while clients call the servers.
 	var calls, failed atomic.Int64
@@ -294,13 +295,13 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 	var way relay.Link
 	via := "http://" + way.Listen(t, addrs...)
 	five := start(via)
-	soon(t, listed(five), "who goes through the gate is registered")
+	testtime.Until(t, "who goes through the gate is registered", listed(five))
 	way.Cut()
 	cut := time.Now()
-	soon(t, unlisted(five), "who is cut off is gone")
+	testtime.Until(t, "who is cut off is gone", unlisted(five))
 	time.Sleep(time.Until(cut.Add(15 * time.Second)))
 	require.False(t, listed(five)())
 	way.Mend()
-	soon(t, listed(five), "who was cut off is back")
-	soon(t, serving(one, four, five), "the client calls it again")
+	testtime.Until(t, "who was cut off is back", listed(five))
+	testtime.Until(t, "the client calls it again", serving(one, four, five))
 }

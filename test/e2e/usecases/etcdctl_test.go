@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestLockWithEtcdctl: one etcdctl holds a lock, and another one waits until the first one ends.
@@ -20,14 +21,14 @@ func TestLockWithEtcdctl(t *testing.T) {
 	g := process.NewGroup(t, 3)
 	c := g.Connect()
 	a := ctl(t, g, "lock", "res")
-	soon(t, func() bool {
+	testtime.Until(t, fmt.Sprintf("A holds: %q", a.out), func() bool {
 		return strings.HasSuffix(a.out.String(), "\n\n")
-	}, "A holds: %q", a.out)
+	})
 	require.Regexp(t, `^res/[0-9a-f]+\n\n$`, a.out.String())
 	b := ctl(t, g, "lock", "res", "echo", "got it")
-	soon(t, func() bool {
+	testtime.Until(t, fmt.Sprintf("B waits: A says %q, B %q", a.out, b.out), func() bool {
 		return len(get(t, c, "res/", clientv3.WithPrefix()).Kvs) == 2
-	}, "B waits: A says %q, B %q", a.out, b.out)
+	})
 	require.Empty(t, b.out.String())
 	a.stop(syscall.SIGINT)
 	b.says("got it\n")
@@ -36,13 +37,13 @@ func TestLockWithEtcdctl(t *testing.T) {
 	require.Regexp(t, `^res/[0-9a-f]+ [1-9][0-9]*$`, env)
 
 	a = ctl(t, g, "lock", "--ttl", "5", "res")
-	soon(t, func() bool {
+	testtime.Until(t, fmt.Sprintf("A holds: %q", a.out), func() bool {
 		return strings.HasSuffix(a.out.String(), "\n\n")
-	}, "A holds: %q", a.out)
+	})
 	b = ctl(t, g, "lock", "res", "echo", "got it")
-	soon(t, func() bool {
+	testtime.Until(t, fmt.Sprintf("B waits: A says %q, B %q", a.out, b.out), func() bool {
 		return len(get(t, c, "res/", clientv3.WithPrefix()).Kvs) == 2
-	}, "B waits: A says %q, B %q", a.out, b.out)
+	})
 	a.stop(syscall.SIGKILL)
 	b.says("got it\n")
 }
@@ -58,13 +59,14 @@ func TestElectionWithEtcdctl(t *testing.T) {
 	var run []*command
 	for i := range 3 {
 		run = append(run, ctl(t, g, "elect", "search", fmt.Sprint("n", i+1)))
-		soon(t, func() bool {
-			return candidates("search") == i+1
-		}, "%d are candidates; the last says %q", i+1, run[i].out)
+		testtime.Until(t, fmt.Sprintf("%d are candidates; the last says %q", i+1, run[i].out),
+			func() bool {
+				return candidates("search") == i+1
+			})
 	}
-	soon(t, func() bool {
+	testtime.Until(t, fmt.Sprintf("the first leads: %q", run[0].out), func() bool {
 		return strings.HasSuffix(run[0].out.String(), "\nn1\n")
-	}, "the first leads: %q", run[0].out)
+	})
 	require.Regexp(t, `^search/[0-9a-f]+\nn1\n$`, run[0].out.String())
 	listener := ctl(t, g, "elect", "--listen", "search")
 	listener.says("\nn1\n")

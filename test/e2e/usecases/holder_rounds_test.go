@@ -23,6 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/client/lock"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/relay"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var holderRounds = flag.Int("holder.rounds", 9, "faults in TestHoldersUnderFaults")
@@ -116,7 +117,7 @@ func TestHoldersUnderFaults(t *testing.T) {
 
 	var contenders []*contender
 	holderAfter := func(last work) (next work) {
-		soon(t, func() bool {
+		testtime.Until(t, fmt.Sprintf("a holder after token %d", last.token), func() bool {
 			running := 0
 			for _, c := range contenders {
 				if !c.ended() {
@@ -129,7 +130,7 @@ func TestHoldersUnderFaults(t *testing.T) {
 			}
 			_, next = readWork(t, log)
 			return next.token > last.token
-		}, "a holder after token %d", last.token)
+		})
 		return next
 	}
 	faults := []string{"SIGTERM", "Ctrl-C", "SIGKILL", "SIGKILL of the group", "pause",
@@ -149,11 +150,11 @@ func TestHoldersUnderFaults(t *testing.T) {
 		case "deleted key":
 			for _, kv := range get(t, admin, "job/", clientv3.WithPrefix()).Kvs {
 				if kv.CreateRevision == held.token {
-					soon(t, func() bool {
+					testtime.Until(t, "a waiter", func() bool {
 						holderAfter(work{}) // starts waiters
 						return c.ended() || awaited(t, admin, string(kv.Key))()
-					}, "a waiter")
-					_, err := admin.Delete(process.Within(t, patience), string(kv.Key))
+					})
+					_, err := admin.Delete(testtime.Context(t), string(kv.Key))
 					require.NoError(t, err)
 				}
 			}
@@ -174,7 +175,7 @@ func TestHoldersUnderFaults(t *testing.T) {
 		}
 		c.link.Mend()
 		c.signalGroup(syscall.SIGCONT)
-		soon(t, c.ended, "the end of the old holder")
+		testtime.Until(t, "the end of the old holder", c.ended)
 	}
 
 	all, _ := readWork(t, log)

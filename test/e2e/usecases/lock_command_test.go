@@ -18,6 +18,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // startJob starts a process in a process group of its own, as a shell does.
@@ -49,7 +50,7 @@ func (c *command) ended() bool {
 }
 
 func (c *command) exitCode() int {
-	soon(c.t, c.ended, "the end of %v", c.Args)
+	testtime.Until(c.t, fmt.Sprintf("the end of %v", c.Args), c.ended)
 	return c.ProcessState.ExitCode()
 }
 
@@ -81,7 +82,7 @@ func (c *command) harm(name string) {
 func awaited(t *testing.T, c *clientv3.Client, key string) func() bool {
 	return func() bool {
 		page, _ := inspectpb.NewInspectClient(c.ActiveConnection()).Watchers(
-			process.Within(t, patience), &inspectpb.WatchersRequest{Key: []byte(key)})
+			testtime.Context(t), &inspectpb.WatchersRequest{Key: []byte(key)})
 		return page.GetCount() >= 2
 	}
 }
@@ -139,7 +140,7 @@ func TestHowTheCommandOfALockEnds(t *testing.T) {
 		echo "$ETCD_LOCK_KEY"; sleep 60`))
 	old.says("\n")
 	c = startJob(t, locked(m, name, `flock -n "$0" true`))
-	soon(t, awaited(t, m.Connect(), strings.TrimSpace(old.out.String())), "the waiter")
+	testtime.Until(t, "the waiter", awaited(t, m.Connect(), strings.TrimSpace(old.out.String())))
 	run(t, g, "del", strings.TrimSpace(old.out.String()))
 	require.Zero(t, c.exitCode(), c.out)
 

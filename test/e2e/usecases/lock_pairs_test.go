@@ -25,6 +25,7 @@ import (
 	"github.com/cairn-kv/cairn/client/election"
 	"github.com/cairn-kv/cairn/client/lock"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // acquirer waits for a lock or a leadership, and then calls got. It keeps it until ctx ends, or
@@ -139,16 +140,16 @@ func TestEachPairOfClientsExcludesEachOther(t *testing.T) {
 				return got
 			}
 			for second := range all {
-				soon(t, start(first, second).Load, "the first holder")
+				testtime.Until(t, "the first holder", start(first, second).Load)
 			}
 			holders := get(t, admin, prefix, clientv3.WithPrefix()).Kvs
 			waiters := map[string]*atomic.Bool{}
 			for second := range all {
 				waiters[second] = start(second, second)
 			}
-			soon(t, func() bool {
+			testtime.Until(t, "the keys of all waiters", func() bool {
 				return len(get(t, admin, prefix, clientv3.WithPrefix()).Kvs) == 2*len(all)
-			}, "the keys of all waiters")
+			})
 			time.Sleep(300 * time.Millisecond) // for a waiter that ignores the holder
 			for second, got := range waiters {
 				require.False(t, got.Load(), "%s has not waited", second)
@@ -158,7 +159,7 @@ func TestEachPairOfClientsExcludesEachOther(t *testing.T) {
 				require.NoError(t, err)
 			}
 			for second, got := range waiters {
-				soon(t, got.Load, "the turn of %s", second)
+				testtime.Until(t, fmt.Sprintf("the turn of %s", second), got.Load)
 			}
 		})
 	}

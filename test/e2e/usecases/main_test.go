@@ -4,7 +4,6 @@ package usecases
 
 import (
 	"flag"
-	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -17,15 +16,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 
 	// This import is not used. It makes go test run again when the server has changed, instead of
 	// taking the result from its cache.
 	_ "github.com/cairn-kv/cairn"
 )
-
-const patience = process.Patience
-
-var within = process.Within
 
 var seed = flag.Uint64("seed", 1, "the seed of the clients and the faults")
 
@@ -43,16 +39,6 @@ func TestMain(m *testing.M) {
 		return
 	}
 	os.Exit(process.Main(m))
-}
-
-// soon waits until f returns true.
-func soon(t testing.TB, f func() bool, what string, args ...any) {
-	t.Helper()
-	for end := time.Now().Add(patience); !f(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", patience, fmt.Sprintf(what, args...))
-		}
-	}
 }
 
 // command is a running etcdctl.
@@ -93,9 +79,7 @@ func (c *command) stop(s syscall.Signal) {
 // says waits until the command has printed a text.
 func (c *command) says(text string) {
 	c.t.Helper()
-	soon(c.t, func() bool {
-		return strings.Contains(c.out.String(), text)
-	}, "%q from %v, which has printed %q", text, c.Args[3:], c.out)
+	c.out.Await(c.t, text)
 }
 
 // run runs etcdctl to its end and returns what it printed.
@@ -104,7 +88,7 @@ func run(t testing.TB, g *process.Group, args ...string) string {
 	c := ctl(t, g, args...)
 	select {
 	case <-c.end:
-	case <-time.After(patience):
+	case <-time.After(testtime.Patience):
 		t.Fatalf("%v does not end", args)
 	}
 	require.Zero(t, c.ProcessState.ExitCode(), "%v: %s", args, c.out)
@@ -114,14 +98,14 @@ func run(t testing.TB, g *process.Group, args ...string) string {
 func get(t testing.TB, c *clientv3.Client, k string,
 	opts ...clientv3.OpOption) *clientv3.GetResponse {
 	t.Helper()
-	r, err := c.Get(within(t, patience), k, opts...)
+	r, err := c.Get(testtime.Context(t), k, opts...)
 	require.NoError(t, err)
 	return r
 }
 
 func grant(t testing.TB, c *clientv3.Client, ttl int64) clientv3.LeaseID {
 	t.Helper()
-	r, err := c.Grant(within(t, patience), ttl)
+	r, err := c.Grant(testtime.Context(t), ttl)
 	require.NoError(t, err)
 	return r.ID
 }

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestScripts runs the use cases that are shell scripts, each with a cluster of its own.
@@ -33,11 +33,11 @@ func TestScripts(t *testing.T) {
 func name(script string) string { return strings.TrimSuffix(script, ".sh") }
 
 func runScript(t *testing.T, script string) (out []byte, err error) {
-	cmd := exec.CommandContext(within(t, 20*time.Minute), "./"+script)
+	cmd := exec.CommandContext(t.Context(), "./"+script)
 	cmd.Env = append(os.Environ(), "CAIRN_BIN="+process.Binary)
 	// A script stops its members when it gets SIGTERM.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = process.Patience
+	cmd.WaitDelay = testtime.Patience
 	return cmd.CombinedOutput()
 }

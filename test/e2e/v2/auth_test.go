@@ -5,7 +5,7 @@ package v2
 import (
 	"testing"
 
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // The example of section 10 of v2-etcdctl.md.
@@ -50,7 +50,7 @@ func TestV3Root(t *testing.T) {
 	t.Parallel()
 	m := start(t)
 	c := newTool(t, m)
-	c.first = []string{"--command-timeout", process.Patience.String()}
+	c.first = []string{"--command-timeout", testtime.Patience.String()}
 	c.env = append(c.env, "ETCDCTL_API=3")
 	c.story([]step{
 		{"user add root:v3pw", out("User root created\n")},

@@ -8,14 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-const poll = 20 * time.Millisecond
 
 // identity returns the ID of a member's cluster and its own ID.
 func identity(t *testing.T, m *process.Member) string {
@@ -96,9 +94,9 @@ func TestBackupOfOneOfThree(t *testing.T) {
 	c := newTool(t, g.Followers()[0])
 	require.Equal(t, out("v\n"), c.run("", "set", "/k", "v"))
 	follower := g.Followers()[0]
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the key at the follower", func() bool {
 		return newTool(t, follower).run("", "--no-sync", "get", "/k").code == 0
-	}, process.Patience, poll)
+	})
 	dir := filepath.Join(t.TempDir(), "copy")
 	require.Equal(t, result{}, c.run("", "backup", "--data-dir", follower.Dir, "--backup-dir", dir))
 

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // C-C10 to C-C13, and the health of a cluster with a member that has not started, and then with a
@@ -35,12 +36,12 @@ func TestMembersComeAndGo(t *testing.T) {
 
 	// There is no leader until the second member runs.
 	second.Start("--initial-cluster", initial, "--initial-cluster-state", "existing")
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the list of members", func() bool {
 		r := c.run("", "member", "list")
 		return strings.Count(r.out, "isLeader=true") == 1 &&
 			strings.Contains(r.out, id+": name=infra1 peerURLs="+second.PeerURL()+" clientURLs="+
 				second.URL())
-	}, process.Patience, poll)
+	})
 	c.story([]step{
 		{"set /k v", out("v\n")},
 		{"member add x " + m.PeerURL(), result{err: "membership: peerURL exists\n", code: 1}},
@@ -56,9 +57,9 @@ func TestMembersComeAndGo(t *testing.T) {
 
 	require.Equal(t, out("Removed member "+id+" from cluster\n"), c.run("", "member", "remove", id))
 	second.AwaitEnd()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a write", func() bool {
 		return c.run("", "set", "/k", "w").code == 0
-	}, process.Patience, poll)
+	})
 	require.Contains(t, c.run("", "member", "list").out, first+": name=infra0 ")
 }
 
@@ -85,18 +86,18 @@ func TestUnhealthyCluster(t *testing.T) {
 	require.Regexp(t, `member [0-9a-f]+ is unhealthy: got unhealthy result from `+leader.URL(), r.out)
 	require.True(t, strings.HasSuffix(r.out, "cluster is unhealthy\n"), r.out)
 	// The leader reports bad health before it steps down.
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the command to fail", func() bool {
 		r = c.run("", "--no-sync", "member", "list")
 		return r.code != 0
-	}, process.Patience, poll)
+	})
 	require.Regexp(t, "^Failed to get leader:  client: etcd cluster is unavailable or misconfigured; error #0: ", r.err)
 }
 
 // awaitHealthy repeats cluster-health, because a member is not healthy while its leader stalls.
 func (c *tool) awaitHealthy(members int) (r result) {
-	require.Eventually(c.t, func() bool {
+	testtime.Until(c.t, "healthy members", func() bool {
 		r = c.run("", "cluster-health")
 		return strings.Count(r.out, "got healthy result") == members
-	}, process.Patience, poll)
+	})
 	return r
 }

@@ -18,6 +18,7 @@ import (
 
 	_ "github.com/cairn-kv/cairn/internal/cli/etcdctl2"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
@@ -53,7 +54,7 @@ type tool struct {
 
 // patient replaces the limit of 2 s for each request. A busy machine needs longer for a password.
 var patient = []string{
-	"--timeout", process.Patience.String(), "--total-timeout", process.Patience.String()}
+	"--timeout", testtime.Patience.String(), "--total-timeout", testtime.Patience.String()}
 
 func newTool(t *testing.T, m *process.Member) *tool {
 	return &tool{t: t, path: etcdctl(t), env: []string{"PATH=" + os.Getenv("PATH"), "ETCDCTL_API=2",
@@ -68,7 +69,7 @@ func (c *tool) command(ctx context.Context, words ...string) *exec.Cmd {
 
 func (c *tool) run(stdin string, words ...string) result {
 	c.t.Helper()
-	cmd := c.command(process.Within(c.t, process.Patience), words...)
+	cmd := c.command(testtime.Context(c.t), words...)
 	var out, errs strings.Builder
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
 	err := cmd.Run()

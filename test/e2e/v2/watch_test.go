@@ -7,11 +7,11 @@ import (
 	"os/exec"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // running is a command line that has not ended.
@@ -23,7 +23,7 @@ type running struct {
 
 func (c *tool) start(words ...string) *running {
 	c.t.Helper()
-	r := &running{c.t, c.command(process.Within(c.t, process.Patience), words...),
+	r := &running{c.t, c.command(testtime.Context(c.t), words...),
 		&process.Output{}, &process.Output{}}
 	r.cmd.Stdout, r.cmd.Stderr = r.out, r.errs
 	require.NoError(c.t, r.cmd.Start())
@@ -34,9 +34,9 @@ func (c *tool) start(words ...string) *running {
 // shows waits until the command line has printed a text.
 func (r *running) shows(want string) {
 	r.t.Helper()
-	require.Eventually(r.t, func() bool {
-		return r.out.String() == want
-	}, process.Patience, 10*time.Millisecond, "wanted %q, got %q, %q", want, r.out, r.errs)
+	testtime.UntilNoError(r.t, "the output", testtime.Assertions(func(c require.TestingT) {
+		require.Equal(c, want, r.out.String(), r.errs.String())
+	}))
 }
 
 // interrupt sends SIGINT, as Ctrl-C does, and returns the exit code.
@@ -75,9 +75,9 @@ func TestWatchFails(t *testing.T) {
 	m := start(t)
 	c := newTool(t, m)
 	w := c.start("watch", "--forever", "/k")
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "an event", func() bool {
 		return c.run("", "set", "/k", "v").code == 0 && w.out.String() != ""
-	}, process.Patience, 10*time.Millisecond)
+	})
 	require.NoError(t, m.Cmd.Process.Signal(syscall.SIGKILL))
 	m.AwaitEnd()
 	_ = w.cmd.Wait()
