@@ -16,7 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/bench/report"
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/internal/archive"
-	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 )
 
 // restoreArgs returns the command that restores a member into the folder "restored".
@@ -183,18 +183,6 @@ func promote(ctx context.Context, a *site) (report.Sample, error) {
 // storeLatency is what a request to S3 takes in the row that reads many objects.
 const storeLatency = 30 * time.Millisecond
 
-type distantStore struct{ objects.Store }
-
-func (d distantStore) Get(ctx context.Context, name string) ([]byte, error) {
-	time.Sleep(storeLatency)
-	return d.Store.Get(ctx, name)
-}
-
-func (d distantStore) List(ctx context.Context, folder, after string) ([]objects.Item, error) {
-	time.Sleep(storeLatency)
-	return d.Store.List(ctx, folder, after)
-}
-
 // readObjects measures the reader, in this process, on many small log objects of a distant store.
 func readObjects(ctx context.Context, a *site) (report.Sample, error) {
 	s, err := a.startArchived(ctx, 1, "--archive-every", "1ms")
@@ -207,7 +195,7 @@ func readObjects(ctx context.Context, a *site) (report.Sample, error) {
 	if err := errors.Join(s.Stop(), a.dropBases(1)); err != nil {
 		return nil, err
 	}
-	a.Store = distantStore{a.Store}
+	a.Store = objectstest.Wrap(a.Store, objectstest.Delay(storeLatency))
 	begin := time.Now()
 	t, err := a.Find(ctx, archive.At{})
 	if err != nil {

@@ -58,10 +58,10 @@ func TestNewerWritesWithoutABaseAreNotPassedOver(t *testing.T) {
 		m := w.leader()
 		m.work(1)
 		old := m.head.Load().Timeline
-		w.store.refuse("part-")
+		w.failCalls("part-")
 		m.leaveGap()
 		m.Stop()
-		w.store.around.Store(nil)
+		w.store.SetFault(nil)
 		for _, at := range []At{{}, second(4)} {
 			require.Contains(t, w.refusal(at), "has no base yet")
 			require.Contains(t, w.refusal(at), "mem/"+old)

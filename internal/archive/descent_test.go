@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 )
 
 func (m *member) timeline() string { return m.head.Load().Timeline }
@@ -196,17 +196,10 @@ func TestACopyDoesNotWriteToTheArchiveOfItsSource(t *testing.T) {
 }
 
 // coldStore lists the objects of a timeline, but does not return them.
-type coldStore struct {
-	objects.Store
-	timeline string
-	err      error
-}
-
-func (s coldStore) Get(ctx context.Context, name string) ([]byte, error) {
-	if strings.HasPrefix(name, s.timeline) {
-		return nil, s.err
-	}
-	return s.Store.Get(ctx, name)
+func (w *world) coldStore(timeline string, err error) objects.Store {
+	return objectstest.Wrap(w.store, objectstest.Fail(err).If(func(c objectstest.Call) bool {
+		return c.Method == objectstest.Get && strings.HasPrefix(c.Name, timeline)
+	}))
 }
 
 func TestAnUnreadableOldTimelineHarmsOnlyItself(t *testing.T) {
@@ -218,7 +211,7 @@ func TestAnUnreadableOldTimelineHarmsOnlyItself(t *testing.T) {
 			m := old.restored().start(true)
 			m.work(10)
 			m.Stop()
-			w.Store, w.keep = coldStore{w.store, old.timeline(), err}, 10*time.Second
+			w.Store, w.keep = w.coldStore(old.timeline(), err), 10*time.Second
 			m.start(true).work(3)
 			require.Zero(t, m.Status())
 			require.Len(t, w.timelines()[1].Bases, 2)
@@ -234,10 +227,10 @@ func TestAFailedReadLosesNoLink(t *testing.T) {
 		old := w.leader()
 		old.work(1)
 		old.Stop()
-		w.store.refuse(old.timeline())
+		w.failCalls(old.timeline())
 		m := old.restored().start(true)
 		m.work(5)
-		w.store.around.Store(nil)
+		w.store.SetFault(nil)
 		m.work(10)
 		w.requireState(m, w.mustRead(At{}))
 	})
@@ -250,7 +243,7 @@ func TestAnUnreadableTimelineMayHaveTheRevision(t *testing.T) {
 		m.Stop()
 		other := w.leader()
 		other.work(3)
-		w.Store = coldStore{w.store, m.timeline(), objects.Refused(errDown)}
+		w.Store = w.coldStore(m.timeline(), objects.Refused(errDown))
 		w.requireFork(At{Revision: 4}, m, other)
 	})
 }

@@ -148,7 +148,7 @@ func TestAPastRehearsalHidesNoLaterPromotion(t *testing.T) {
 				m.Stop()
 			}
 			ended := m.promoteTimeline()
-			w.store.refuse(standby.timeline())
+			w.failCalls(standby.timeline())
 			if down {
 				require.ErrorIs(t, m.ReadPromotionAtStart(t.Context()), errDown)
 			} else {

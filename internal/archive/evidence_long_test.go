@@ -13,19 +13,19 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // failEachCall runs an operation without a fault, and then with each fault at each of its calls.
 // Each run has the same objects and the same time, and must give an error or the same result.
 func failEachCall(t *testing.T, from *world, operation func(*world) (any, error)) {
-	run := func(failing storeCall, fault error) (s *flakyStore, result any, err error) {
+	run := func(failing storeCall, fault error) (s *callRecorder, result any, err error) {
 		virtual(t, func(_ *testing.T, w *world) {
 			pass(10 * time.Second)
-			w.store.objects, w.ids = maps.Clone(from.store.objects), from.ids
-			s = &flakyStore{Store: w.store, failing: failing, err: fault,
-				calls: map[storeCall]bool{}}
-			w.Store = s
+			w.store.Objects, w.ids = maps.Clone(from.store.Objects), from.ids
+			s = &callRecorder{failing: failing, err: fault, calls: map[storeCall]bool{}}
+			w.Store = objectstest.Wrap(w.store, s.fault)
 			result, err = operation(w)
 		})
 		return s, result, err
@@ -115,7 +115,7 @@ func TestEachCallToTheStoreFailsInTurn(t *testing.T) {
 			for _, pause := range []time.Duration{3 * day, 5 * day} {
 				pass(pause)
 				_ = k.survey(w.Context()) // also a survey that fails must delete nothing
-				left = append(left, len(w.store.objects))
+				left = append(left, len(w.store.Objects))
 			}
 			return left, nil
 		})

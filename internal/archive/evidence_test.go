@@ -12,17 +12,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 )
 
 // storeCall names the nth call with one method and name, so that goroutines cannot reorder it.
 type storeCall struct {
-	method, name string
-	n            int
+	method objectstest.Method
+	name   string
+	n      int
 }
 
-// flakyStore fails one call, and records all.
-type flakyStore struct {
-	objects.Store
+// callRecorder fails one call, and records all.
+type callRecorder struct {
 	failing storeCall
 	err     error
 
@@ -30,7 +31,7 @@ type flakyStore struct {
 	calls map[storeCall]bool
 }
 
-func (s *flakyStore) fails(method, name string) bool {
+func (s *callRecorder) fails(method objectstest.Method, name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := storeCall{method: method, name: name}
@@ -41,50 +42,23 @@ func (s *flakyStore) fails(method, name string) bool {
 	return c == s.failing
 }
 
-func (s *flakyStore) Get(ctx context.Context, name string) ([]byte, error) {
-	if s.fails("get", name) {
-		return nil, s.err
+func (s *callRecorder) fault(_ context.Context, c objectstest.Call) error {
+	if c.Method == objectstest.Create && strings.Contains(c.Name, "/base/") {
+		c.Name = "base" // the name of a new base is random
 	}
-	return s.Store.Get(ctx, name)
-}
-
-func (s *flakyStore) List(ctx context.Context, name, after string) ([]objects.Item, error) {
 	switch {
-	case !s.fails("list", name):
-		return s.Store.List(ctx, name, after)
-	case errors.Is(s.err, objects.ErrNotFound): // as a directory reports it
-		return nil, nil
+	case !s.fails(c.Method, c.Name):
+		return c.Run()
+	case c.Method == objectstest.List && errors.Is(s.err, objects.ErrNotFound):
+		return nil // as a directory reports it
 	}
-	return nil, s.err
-}
-
-func (s *flakyStore) Create(ctx context.Context, name string, data []byte) error {
-	kind := name
-	if strings.Contains(name, "/base/") { // the name of a new base is random
-		kind = "base"
-	}
-	if s.fails("create", kind) {
-		return s.err
-	}
-	return s.Store.Create(ctx, name, data)
-}
-
-func (s *flakyStore) Delete(ctx context.Context, name string) error {
-	if s.fails("delete", name) {
-		return s.err
-	}
-	return s.Store.Delete(ctx, name)
+	return s.err
 }
 
 func TestABaseThatIsListedIsNotUnfinished(t *testing.T) {
 	w := twoBases(t, Keys{})
 	done := doneName(w.timelines()[0].Bases[0].Name)
-	w.store.around.Store(new(func(name string, call func() error) error {
-		if name == done {
-			return objects.ErrNotFound
-		}
-		return call()
-	}))
+	w.store.SetFault(objectstest.Fail(objects.ErrNotFound).Named(done))
 	require.Empty(t, w.timelines()[0].unfinished)
 	require.Contains(t, w.refusal(At{}), "lists the object, but does not return it")
 }

@@ -22,7 +22,7 @@ func TestTheLeaderHealsAHole(t *testing.T) {
 			m := w.leader()
 			pass(10 * time.Minute)
 			m.work(2)
-			w.store.remove(lost)
+			w.store.Lose(lost)
 			pass(within)
 			require.Zero(t, m.Status(), lost)
 			require.EqualValues(t, 1, m.Failures(), lost)
@@ -41,8 +41,8 @@ func TestAHoleIsADelayUntilItIsHealed(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		m := w.leader()
 		m.work(3)
-		w.store.remove(logName(m.timeline(), 2))
-		w.store.refuse("part-")
+		w.store.Lose(logName(m.timeline(), 2))
+		w.failCalls("part-")
 		next := w.newMember(m.log, 2).start(false)
 		m.work(100)
 		require.Greater(t, m.Status().Delay, time.Minute)
@@ -89,7 +89,7 @@ func TestAFollowerReadsTheArchive(t *testing.T) {
 		require.ErrorIs(t, otherKey.Details().ReadErr, ErrKey)
 		require.ErrorContains(t, otherStore.Details().ReadErr, "no timeline of this cluster")
 
-		w.store.refuse("")
+		w.failCalls("")
 		m.work(70)
 		good.leads.Store(true)
 		pass(time.Second)
@@ -104,7 +104,7 @@ func TestTimesAndDelayOutlastARestart(t *testing.T) {
 			m.journal = t.TempDir() + "/journal"
 			m.put("k")
 			m.start(true).work(3)
-			w.store.refuse("")
+			w.failCalls("")
 			m.work(journalSlack) // so that the file is rewritten
 			m.Stop()
 			if lost {
@@ -112,7 +112,7 @@ func TestTimesAndDelayOutlastARestart(t *testing.T) {
 			}
 			m.start(true).work(1)
 			delay := m.Status().Delay
-			w.store.around.Store(nil)
+			w.store.SetFault(nil)
 			m.work(1)
 			if lost {
 				require.Contains(t, w.refusal(second(44)), "Use --at with rev:5, rev:1006,")

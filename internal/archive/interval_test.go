@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 )
 
 // clocked is a leader with an archive and a local history.
@@ -246,8 +248,8 @@ func TestASearchReadsFewObjectsAndFindsAFarOverlap(t *testing.T) {
 		m.setClock(-5 * time.Minute)
 		m.work(400)
 		m.Stop()
-		counted := &flakyStore{Store: w.store, calls: map[storeCall]bool{}}
-		w.Store = counted
+		counted := &callRecorder{calls: map[storeCall]bool{}}
+		w.Store = objectstest.Wrap(w.store, counted.fault)
 		require.Contains(t, w.refusal(second(500)), "at rev:502, and by another at rev:802")
 		require.Less(t, len(counted.calls), 550)
 	})

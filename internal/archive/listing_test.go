@@ -1,13 +1,13 @@
 package archive
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 )
 
 // Bookmarks and bases only shorten the search. Each of them may be wrong.
@@ -27,7 +27,7 @@ func FuzzLastNumber(f *testing.F) {
 			numbers = append(numbers, last-back)
 		}
 		for _, n := range numbers {
-			w.store.objects[logName(timeline, n)] = []byte("x")
+			w.store.Objects[logName(timeline, n)] = []byte("x")
 		}
 		a := w.reopened()
 		a.bookmarks.move(timeline, func(b *bookmark) { b.last = marked })
@@ -64,7 +64,7 @@ func TestAProcessSeesOldTimelinesGoAndNewOnesCome(t *testing.T) {
 			requireFresh(count)
 		}
 		for i, name := range []string{names[1], names[2], names[0]} {
-			w.store.remove(name)
+			w.store.Lose(name)
 			requireFresh(2 - i)
 		}
 		require.Empty(t, a.bookmarks.timelines)
@@ -78,7 +78,7 @@ func TestTheSurveysFindAHoleInALongLog(t *testing.T) {
 		m.Stop()
 		end := logObject{header: m.head.Load().following(now())}
 		for n := end.Number; n < 3*recheckFolders*perFolder; n++ {
-			w.store.objects[logName(end.Timeline, n)] = []byte("only listed")
+			w.store.Objects[logName(end.Timeline, n)] = []byte("only listed")
 		}
 		end.Number = 3 * recheckFolders * perFolder
 		require.NoError(t, w.createLog(t.Context(), &end))
@@ -90,12 +90,12 @@ func TestTheSurveysFindAHoleInALongLog(t *testing.T) {
 			}
 			require.NoError(t, k.hole)
 			name := logName(end.Timeline, lost)
-			w.store.remove(name)
+			w.store.Lose(name)
 			for i := 0; i < 4 && k.hole == nil; i++ {
 				require.NoError(t, k.survey(t.Context()))
 			}
 			require.ErrorContains(t, k.hole, name)
-			w.store.objects[name] = []byte("only listed")
+			w.store.Objects[name] = []byte("only listed")
 		}
 	})
 }
@@ -107,9 +107,9 @@ func TestALeaderFinishesAnInterruptedDeletion(t *testing.T) {
 		m.work(1)
 		m.Stop()
 		end := logObject{header: m.head.Load().following(now())}
-		w.store.remove(end.Timeline)
+		w.store.Lose(end.Timeline)
 		for folder := range uint64(5) {
-			w.store.objects[logName(end.Timeline, (3+folder)*perFolder+7)] = []byte("left")
+			w.store.Objects[logName(end.Timeline, (3+folder)*perFolder+7)] = []byte("left")
 		}
 		end.Number = 8 * perFolder
 		require.NoError(t, w.createLog(t.Context(), &end))
@@ -121,19 +121,10 @@ func TestALeaderFinishesAnInterruptedDeletion(t *testing.T) {
 	})
 }
 
-// slowTop needs a minute for each listing of the top.
-type slowTop struct{ objects.Store }
-
-func (s slowTop) List(ctx context.Context, folder, after string) ([]objects.Item, error) {
-	if folder == "" {
-		return slowLister{s.Store, time.Minute}.List(ctx, folder, after)
-	}
-	return s.Store.List(ctx, folder, after)
-}
-
 func TestASlowListingDoesNotDelayTheLog(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
-		w.Store = slowTop{w.store}
+		isTop := func(c objectstest.Call) bool { return c.Name == "" }
+		w.Store = objectstest.Wrap(w.store, objectstest.Delay(time.Minute).If(isTop))
 		m := w.leader()
 		pass(5 * time.Minute)
 		for range 100 {
@@ -146,7 +137,7 @@ func TestASlowListingDoesNotDelayTheLog(t *testing.T) {
 func TestALeaderReplacesAnExpiredProbe(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		w.leader().work(1)
-		w.store.remove(objects.ProbeName)
+		w.store.Lose(objects.ProbeName)
 		pass(lookPause(w.every))
 		_, err := w.Store.Get(t.Context(), objects.ProbeName)
 		require.NoError(t, err)
@@ -175,9 +166,9 @@ func TestAProcessSeesNewNamesWithEarlierTimes(t *testing.T) {
 	a, known := w.reopened(), stamp(now())+"-c1"
 	for i := range 3 {
 		name := stamp(now().Add(-time.Duration(i)*time.Hour)) + "-c2"
-		w.store.objects[logName(name, 0)] = []byte("x")
-		w.store.objects[doneName(known+"/base/"+name)] = []byte("x")
-		w.store.objects[objects.ProbeName] = []byte("x")
+		w.store.Objects[logName(name, 0)] = []byte("x")
+		w.store.Objects[doneName(known+"/base/"+name)] = []byte("x")
+		w.store.Objects[objects.ProbeName] = []byte("x")
 		timelines, _, err := a.top(t.Context())
 		require.NoError(t, err)
 		require.Contains(t, timelines, name)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 )
 
 func (m *member) readPromotion() *Promotion {
@@ -32,10 +33,10 @@ func TestAPromotionHoldsUntilAllRivalsAreRetired(t *testing.T) {
 		want := &Promotion{Timeline: ended.Name, Rivals: []string{ended.Name, next.timeline()}}
 		require.Equal(t, want, old.readPromotion())
 
-		stored := w.store.objects
-		w.store.objects = map[string][]byte{}
+		stored := w.store.Objects
+		w.store.Objects = map[string][]byte{}
 		require.Equal(t, want, old.readPromotion(), "an empty listing overrules nothing")
-		w.store.objects = stored
+		w.store.Objects = stored
 
 		founded := w.leader() // with the same cluster ID
 		pass(time.Second)
@@ -63,18 +64,8 @@ func TestThePromotionOfACopyIsNotThatOfProduction(t *testing.T) {
 }
 
 // slowLister needs some time for each listing.
-type slowLister struct {
-	objects.Store
-	delay time.Duration
-}
-
-func (s slowLister) List(ctx context.Context, folder, after string) ([]objects.Item, error) {
-	select {
-	case <-time.After(s.delay):
-		return s.Store.List(ctx, folder, after)
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+func (w *world) slowLister(delay time.Duration) objects.Store {
+	return objectstest.Wrap(w.store, objectstest.Delay(delay).On(objectstest.List))
 }
 
 func TestAStartWaitsForASlowStoreButNotForASilentOne(t *testing.T) {
@@ -85,13 +76,13 @@ func TestAStartWaitsForASlowStoreButNotForASilentOne(t *testing.T) {
 		_, err := w.Promote(t.Context(), true)
 		require.NoError(t, err)
 
-		old.Archive.Store = objects.Timed(slowLister{w.store, time.Hour})
+		old.Archive.Store = objects.Timed(w.slowLister(time.Hour))
 		began := time.Now()
 		require.ErrorIs(t, old.ReadPromotionAtStart(t.Context()), objects.ErrSilent)
 		require.Equal(t, silenceAtStart, time.Since(began))
 		require.Nil(t, old.Promotion())
 
-		old.Archive.Store = objects.Timed(slowLister{w.store, silenceAtStart * 2 / 3})
+		old.Archive.Store = objects.Timed(w.slowLister(silenceAtStart * 2 / 3))
 		require.NoError(t, old.ReadPromotionAtStart(t.Context()))
 		require.NotNil(t, old.Promotion())
 	})
@@ -103,16 +94,16 @@ func TestAStartKnowsWhetherItHasReadItsTimeline(t *testing.T) {
 		m.work(3)
 		m.Stop()
 		fault := errors.New("one request fails")
-		w.store.around.Store(new(func(string, func() error) error {
-			w.store.around.Store(nil)
+		w.store.SetFault(func(context.Context, objectstest.Call) error {
+			w.store.SetFault(nil)
 			return fault
-		}))
+		})
 		require.NoError(t, m.ReadPromotionAtStart(t.Context()))
 
 		next := logName(m.timeline(), m.head.Load().Number+1)
-		w.store.objects[next] = []byte("it may be the object that ends the timeline")
+		w.store.Objects[next] = []byte("it may be the object that ends the timeline")
 		require.ErrorIs(t, m.ReadPromotionAtStart(t.Context()), ErrNoOwnTimeline)
-		w.store.objects = map[string][]byte{}
+		w.store.Objects = map[string][]byte{}
 		require.ErrorIs(t, m.ReadPromotionAtStart(t.Context()), ErrNoOwnTimeline)
 	})
 }

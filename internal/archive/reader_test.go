@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -96,15 +97,15 @@ func TestTheReplayUsesTheSettingsOfEachLeader(t *testing.T) {
 }
 
 func (w *world) flip(name string) {
-	data := bytes.Clone(w.store.objects[name])
+	data := bytes.Clone(w.store.Objects[name])
 	data[len(data)-2] ^= 1
-	w.store.objects[name] = data
+	w.store.Objects[name] = data
 }
 
 func (w *world) rewrite(n uint64, change func(*logObject)) {
 	o, err := w.readLog(w.Context(), w.timelines()[0].Name, n)
 	require.NoError(w, err)
-	delete(w.store.objects, logName(o.Timeline, n))
+	delete(w.store.Objects, logName(o.Timeline, n))
 	change(o)
 	require.NoError(w, w.createLog(w.Context(), o))
 }
@@ -112,22 +113,22 @@ func (w *world) rewrite(n uint64, change func(*logObject)) {
 func TestABadLogObjectIsNamed(t *testing.T) {
 	for _, keys := range []Keys{{}, keysOf(t, newKey(t))} {
 		w := twoBases(t, keys)
-		timeline, good := w.timelines()[0].Name, w.store.objects
+		timeline, good := w.timelines()[0].Name, w.store.Objects
 		name := logName(timeline, 3)
 		change := func(f func(*logObject)) func() { return func() { w.rewrite(3, f) } }
 		for want, spoil := range map[string]func(){
 			`missing\nThe last good .*rev:4.* next one .*rev:7`: func() {
-				delete(w.store.objects, name)
+				delete(w.store.Objects, name)
 			},
 			"damaged":           func() { w.flip(name) },
-			"damaged.*EOF|age":  func() { w.store.objects[name] = good[name][:40] },
-			"a copy of":         func() { w.store.objects[name] = good[logName(timeline, 2)] },
+			"damaged.*EOF|age":  func() { w.store.Objects[name] = good[name][:40] },
+			"a copy of":         func() { w.store.Objects[name] = good[logName(timeline, 2)] },
 			"does not continue": change(func(o *logObject) { o.First, o.entries = 5, nil }),
 			"use a newer cairn": change(func(o *logObject) { o.Format++ }),
 			"gives.*cairn v9":   change(func(o *logObject) { o.Moments[0].Revision++ }),
 			"know.*cairn v9":    change(func(o *logObject) { *o.entries[0].Type = 9 }),
 		} {
-			w.store.objects = maps.Clone(good)
+			w.store.Objects = maps.Clone(good)
 			spoil()
 			require.Regexp(t, "mem/"+name+": .*("+want+")", w.refusal(second(4)))
 			require.EqualValues(t, 4, w.mustRead(At{Entry: 3}).Moment().Revision)
@@ -165,7 +166,7 @@ func TestVerify(t *testing.T) {
 func TestKeys(t *testing.T) {
 	old, next := newKey(t), newKey(t)
 	w := twoBases(t, keysOf(t, old))
-	for name, data := range w.store.objects {
+	for name, data := range w.store.Objects {
 		require.True(t, name == "probe" || bytes.HasPrefix(data, []byte(ageMagic)), name)
 	}
 	w.Keys = keysOf(t, next+old)
@@ -205,10 +206,7 @@ func TestObjectsAreFetchedInParallel(t *testing.T) {
 		m := w.leader()
 		m.work(objects)
 		m.Stop()
-		w.store.around.Store(new(func(_ string, call func() error) error {
-			time.Sleep(latency)
-			return call()
-		}))
+		w.store.SetFault(objectstest.Delay(latency))
 		began := time.Now()
 		w.requireState(m, w.mustRead(At{}))
 		require.Less(t, time.Since(began), (objects/aheadObjects+12)*latency)

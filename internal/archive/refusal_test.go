@@ -4,35 +4,31 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 )
 
 var errDenied = objects.Refused(errors.New("access denied"))
 
-// policyStore refuses some requests for objects, and lists all of them.
-type policyStore struct {
-	objects.Store
-	denies atomic.Pointer[func(name string, exists bool) bool]
-}
-
-func (s *policyStore) Get(ctx context.Context, name string) ([]byte, error) {
-	data, err := s.Store.Get(ctx, name)
-	if denies := s.denies.Load(); denies != nil && (*denies)(name, err == nil) {
-		return nil, errDenied
+// denyReads refuses some requests for objects, and lists all of them.
+func denyReads(denies func(name string, exists bool) bool) objectstest.Fault {
+	return func(_ context.Context, c objectstest.Call) error {
+		err := c.Run()
+		if c.Method == objectstest.Get && denies(c.Name, err == nil) {
+			return errDenied
+		}
+		return err
 	}
-	return data, err
 }
 
 // withPolicy gives later members and standbys a policy. The world itself can read all objects.
-func (w *world) withPolicy(denies func(name string, exists bool) bool) *policyStore {
-	s := &policyStore{Store: w.store}
-	s.denies.Store(&denies)
+func (w *world) withPolicy(denies func(name string, exists bool) bool) *objectstest.Faulty {
+	s := objectstest.Wrap(w.store, denyReads(denies))
 	w.Store = s
 	return s
 }
@@ -59,14 +55,14 @@ func TestALeaderThatMayNotReadWritesNoMoreBases(t *testing.T) {
 			require.NotContains(t, w.logged.String(), "hole")
 			w.mustRead(At{Time: now().Add(-w.keep)})
 
-			w.store.refuse("/log/")
+			w.failCalls("/log/")
 			m.work(1)
-			w.store.around.Store(nil)
+			w.store.SetFault(nil)
 			m.work(1)
 			require.Len(t, w.timelines(), 1)
 			w.requireState(m, w.mustRead(At{}))
 
-			policy.denies.Store(nil)
+			policy.SetFault(nil)
 			pass(longestPause + w.every)
 			require.NoError(t, m.Details().ReadErr)
 		})
@@ -79,7 +75,7 @@ func TestALeaderThatMayNotReadStillFindsAHole(t *testing.T) {
 		m := w.leader()
 		w.Store = w.store
 		m.work(5)
-		w.store.remove(logName(m.timeline(), 2))
+		w.store.Lose(logName(m.timeline(), 2))
 		m.work(60)
 		require.Equal(t, 2, w.basesWritten())
 		w.requireState(m, w.mustRead(At{}))
@@ -93,16 +89,16 @@ func TestTheLastReadableBaseStays(t *testing.T) {
 		m := w.leader()
 		m.work(1)
 		readable := w.timelines()[0].Bases[0].Name
-		policy.denies.Store(new(func(name string, _ bool) bool {
+		policy.SetFault(denyReads(func(name string, _ bool) bool {
 			return strings.Contains(name, "/base/") && !strings.HasPrefix(name, readable)
 		}))
 		m.work(160)
-		old := policy.denies.Swap(new(func(string, bool) bool { return true }))
+		old := policy.SetFault(denyReads(func(string, bool) bool { return true }))
 		m.work(20) // a short refusal of all objects proves nothing
-		policy.denies.Store(old)
+		policy.SetFault(old)
 		w.requireState(m, w.mustRead(At{}))
 
-		policy.denies.Store(nil)
+		policy.SetFault(nil)
 		m.work(20)
 		require.LessOrEqual(t, len(w.timelines()[0].Bases), 3)
 	})
@@ -139,10 +135,10 @@ func TestAStoreThatRefusesRequestsForMissingObjects(t *testing.T) {
 			pass(time.Second)
 			require.NoError(t, standby.problem())
 		}
-		ceph := policy.denies.Swap(new(func(string, bool) bool { return true }))
+		ceph := policy.SetFault(denyReads(func(string, bool) bool { return true }))
 		m.work(35)
 		require.ErrorIs(t, standby.problem(), errDenied, "a listing has the object")
-		policy.denies.Store(ceph)
+		policy.SetFault(ceph)
 		standby.requirePromoted(m)
 	})
 }
@@ -159,13 +155,13 @@ func TestObjectsThatStayRefusedGetANewBase(t *testing.T) {
 				first, last := w.timelines()[0].Bases[0].Name, ""
 				if lost == "some log" {
 					first = logName(m.timeline(), m.head.Load().Number+1)
-					policy.denies.Store(new(func(name string, _ bool) bool {
+					policy.SetFault(denyReads(func(name string, _ bool) bool {
 						return strings.Contains(name, "/log/") && name >= first
 					}))
 					m.work(20)
 					last = logName(m.timeline(), m.head.Load().Number)
 				}
-				policy.denies.Store(new(func(name string, _ bool) bool {
+				policy.SetFault(denyReads(func(name string, _ bool) bool {
 					return strings.HasPrefix(name, first) || first <= name && name <= last
 				}))
 				m.work(40)
@@ -184,13 +180,13 @@ func TestARefusedTimelineReplacesNoEarlierOne(t *testing.T) {
 		m := w.leader()
 		m.work(1)
 		old := m.timeline()
-		policy.denies.Store(new(func(name string, _ bool) bool {
+		policy.SetFault(denyReads(func(name string, _ bool) bool {
 			return strings.Contains(name, "/base/") && !strings.HasPrefix(name, old)
 		}))
 		m.leaveGap()
 		pass(10 * time.Minute)
 		require.Len(t, w.timelines(), 2)
-		policy.denies.Store(nil)
+		policy.SetFault(nil)
 		pass(10 * time.Minute)
 		require.Len(t, w.timelines(), 1)
 	})
@@ -198,7 +194,7 @@ func TestARefusedTimelineReplacesNoEarlierOne(t *testing.T) {
 
 func TestARefusalWithoutAListingIsNoLoss(t *testing.T) {
 	w := newWorld(t)
-	w.store.around.Store(new(func(string, func() error) error { return errDenied }))
+	w.store.SetFault(objectstest.Fail(errDenied))
 	_, err := w.get(t.Context(), logName("20000101T000000Z-c1", 1))
 	require.ErrorIs(t, err, errDenied)
 	require.NotErrorIs(t, err, objects.ErrNotFound)

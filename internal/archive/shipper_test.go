@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 )
 
 var (
@@ -36,7 +38,7 @@ func TestShippersNeverMixLogs(t *testing.T) {
 func shipUnderFaults(w *world, seed uint64) {
 	var mu sync.Mutex
 	random, faults := rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2))
-	w.store.around.Store(new(func(_ string, call func() error) error {
+	w.store.SetFault(func(_ context.Context, c objectstest.Call) error {
 		mu.Lock()
 		fate, delay := faults.IntN(50), time.Duration(faults.IntN(200))*time.Millisecond
 		mu.Unlock()
@@ -44,14 +46,14 @@ func shipUnderFaults(w *world, seed uint64) {
 		switch fate {
 		case 0:
 		case 1:
-			_ = call()
+			_ = c.Run()
 		case 2:
-			time.AfterFunc(30*delay, func() { _ = call() })
+			time.AfterFunc(30*delay, func() { _ = c.Run() })
 		default:
-			return call()
+			return c.Run()
 		}
 		return errDown
-	}))
+	})
 	w.keep = []time.Duration{5 * time.Second, day}[seed%2]
 	members := []*member{w.leader()}
 	for range 150 {
@@ -74,7 +76,7 @@ func shipUnderFaults(w *world, seed uint64) {
 		}
 		time.Sleep(time.Duration(random.IntN(400)) * time.Millisecond)
 	}
-	w.store.around.Store(nil)
+	w.store.SetFault(nil)
 	leaders := map[*raftLog]*member{}
 	for _, m := range members {
 		m.leads.Store(false)
@@ -139,10 +141,10 @@ func TestTheShipperCatchesUpAfterAnOutage(t *testing.T) {
 		m := w.leader()
 		m.work(3)
 		require.Equal(t, Status{}, m.Status())
-		w.store.refuse("")
+		w.failCalls("")
 		m.work(70)
 		require.Equal(t, Status{Delay: 70 * time.Second, Err: errDown}, m.Status())
-		w.store.around.Store(nil)
+		w.store.SetFault(nil)
 		m.work(1)
 		require.Zero(t, m.Status())
 		require.Len(t, w.timelines(), 1)
@@ -157,10 +159,10 @@ func TestAnOutageBeyondTheLogLeavesAGap(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		m := w.leader()
 		m.work(3)
-		w.store.refuse("")
+		w.failCalls("")
 		m.work(5)
 		m.gone.Store(m.View().Applied)
-		w.store.around.Store(nil)
+		w.store.SetFault(nil)
 		m.work(10)
 		w.requireState(m, w.mustRead(At{}))
 		require.Regexp(t, `(?s)not have .*00:00:05.*to +\S+ 00:00:03 UTC \(rev:5.*from `,
@@ -172,10 +174,10 @@ func TestAnOutageBeyondTheLogLeavesAGap(t *testing.T) {
 func TestAStoreThatHangsDoesNotHoldUpAStop(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		w.Store = objects.Timed(w.store)
-		w.store.around.Store(new(func(string, func() error) error {
+		w.store.SetFault(func(context.Context, objectstest.Call) error {
 			<-t.Context().Done()
 			return errDown
-		}))
+		})
 		m := w.leader()
 		m.work(20)
 		require.ErrorContains(t, m.Status().Err, "has not answered in 15s")
@@ -187,12 +189,12 @@ func TestAStoreThatHangsDoesNotHoldUpAStop(t *testing.T) {
 
 func TestAnArchiveWithoutABaseIsLate(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
-		w.store.refuse("done")
+		w.failCalls("done")
 		m := w.leader()
 		m.work(30)
 		require.Equal(t, 30*time.Second, m.Status().Delay)
 		require.ErrorIs(t, m.Status().Err, errDown)
-		w.store.around.Store(nil)
+		w.store.SetFault(nil)
 		require.Contains(t, w.refusal(At{}), "has no base yet")
 		m.work(30)
 		require.Equal(t, Status{}, m.Status())

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,7 +25,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
-	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -34,99 +33,11 @@ import (
 
 var errDown = errors.New("the store is down")
 
-// memStore is a store in memory.
-type memStore struct {
-	mu      sync.Mutex
-	objects map[string][]byte
-	// around, if set, decides whether and when a call takes effect.
-	around atomic.Pointer[func(name string, call func() error) error]
-}
-
-func (s *memStore) do(name string, call func() error) error {
-	locked := func() error {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return call()
-	}
-	if around := s.around.Load(); around != nil {
-		return (*around)(name, locked)
-	}
-	return locked()
-}
-
-// refuse lets the calls fail whose names have a text.
-func (s *memStore) refuse(text string) {
-	s.around.Store(new(func(name string, call func() error) error {
-		if strings.Contains(name, text) {
-			return errDown
-		}
-		return call()
-	}))
-}
-
-// remove deletes the objects whose names have a text.
-func (s *memStore) remove(text string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.DeleteFunc(s.objects, func(name string, _ []byte) bool {
-		return strings.Contains(name, text)
-	})
-}
-
-func (s *memStore) Create(_ context.Context, name string, data []byte) error {
-	return s.do(name, func() error {
-		if s.objects[name] != nil {
-			return objects.ErrExists
-		}
-		s.objects[name] = data
-		return nil
-	})
-}
-
-func (s *memStore) Get(_ context.Context, name string) ([]byte, error) {
-	var data []byte
-	if err := s.do(name, func() error {
-		if data = s.objects[name]; data == nil {
-			return objects.ErrNotFound
-		}
-		return nil
-	}); err != nil {
-		return nil, err
-	}
-	return data, nil
-}
-
-func (s *memStore) List(_ context.Context, folder, after string) (items []objects.Item, _ error) {
-	sizes, prefix := map[string]int{}, strings.TrimPrefix(folder+"/", "/")
-	if err := s.do(folder, func() error {
-		for name, data := range s.objects {
-			if rest, ok := strings.CutPrefix(name, prefix); ok && rest > after {
-				first, _, _ := strings.Cut(rest, "/")
-				sizes[first] = len(data)
-			}
-		}
-		return nil
-	}); err != nil {
-		return nil, err
-	}
-	for _, name := range slices.Sorted(maps.Keys(sizes)) {
-		items = append(items, objects.Item{Name: name, Size: int64(sizes[name])})
-	}
-	return items, nil
-}
-
-func (s *memStore) Delete(_ context.Context, name string) error {
-	return s.do(name, func() error {
-		delete(s.objects, name)
-		return nil
-	})
-}
-
 // world has an archive, and members that ship to it.
 type world struct {
 	testing.TB
 	*Archive
-	store  *memStore
+	store  *objectstest.Memory
 	every  time.Duration
 	keep   time.Duration
 	ids    uint64
@@ -151,10 +62,13 @@ func (l *lockedText) String() string {
 }
 
 func newWorld(t testing.TB) *world {
-	store := &memStore{objects: map[string][]byte{}}
+	store := objectstest.NewMemory()
 	return &world{TB: t, Archive: &Archive{URL: "mem", Store: store}, store: store,
 		every: time.Second, keep: 7 * day}
 }
+
+// failCalls lets the calls of the store fail whose names have a text.
+func (w *world) failCalls(text string) { w.store.SetFault(objectstest.Fail(errDown).Named(text)) }
 
 // reopened returns the archive as a new process has it.
 func (w *world) reopened() *Archive {

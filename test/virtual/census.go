@@ -45,9 +45,9 @@ func (c *Cluster) Census(roles map[string]*Member) (s census.Sample) {
 		require.NoError(c.t, s.AddDirectory("standby", standby.dir, standby.disk.files, vfs.OS()))
 	}
 	if c.Archive {
-		store := c.store.snapshot()
-		s.Add("archive", census.StoreCalls, store.calls)
-		s.Add("archive", census.Listed, store.listed)
+		store := c.store.Snapshot()
+		s.Add("archive", census.StoreCalls, store.Calls)
+		s.Add("archive", census.Listed, store.Listed)
 		require.NoError(c.t, s.AddStore(c.t.Context(), "archive", store))
 	}
 

@@ -24,6 +24,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/server"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
@@ -98,8 +99,8 @@ type Cluster struct {
 	clients atomic.Int32
 	locked  bool // clients need a password
 
-	store    *memoryStore  // nil unless the cluster is Counted
-	hanging  *hangingStore // nil outside of HangStore
+	store    *objectstest.Memory // nil unless the cluster is Counted
+	hanging  *objectstest.Faulty // nil outside of HangStore
 	logLines atomic.Int64
 	standby  *Standby
 }
@@ -122,7 +123,7 @@ func New(t *testing.T, f Features) *Cluster {
 		c.ArchiveURL = filepath.Join(c.dir, "archive")
 	}
 	if f.Counted {
-		c.store = newMemoryStore()
+		c.store = objectstest.NewMemory()
 	}
 	t.Cleanup(c.stop)
 	for range f.Voters {

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/objects/objectstest"
 	"github.com/cairn-kv/cairn/test/fakes3"
 )
 
@@ -31,6 +32,8 @@ func open(t *testing.T, url string) objects.Store {
 }
 
 func TestDirectory(t *testing.T) { conform(t, open(t, filepath.Join(t.TempDir(), "a", "b"))) }
+
+func TestMemory(t *testing.T) { conform(t, objects.Timed(objectstest.NewMemory())) }
 
 func TestS3(t *testing.T) {
 	fakes3.Start(t, *port)
