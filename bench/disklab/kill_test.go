@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/base/child"
@@ -90,11 +89,13 @@ func TestAKilledRunLeavesNothing(t *testing.T) {
 
 			pid := map[string]int{"server": server, "user": user, "both": -server}[victim]
 			require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
-			require.EventuallyWithT(t, func(t *assert.CollectT) {
-				assert.Empty(t, devices())
-				assert.Empty(t, mounts())
-				assert.NoDirExists(t, dir)
-			}, testtime.Patience, burst)
+			testtime.UntilNoError(t, "the removal of the lab", func() error {
+				_, err := os.Lstat(dir)
+				if len(devices()) > 0 || len(mounts()) > 0 || !os.IsNotExist(err) {
+					return fmt.Errorf("devices %v, mounts %v, folder: %v", devices(), mounts(), err)
+				}
+				return nil
+			})
 			require.Error(t, cmd.Wait())
 		})
 	}

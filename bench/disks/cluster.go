@@ -18,10 +18,8 @@ import (
 	"github.com/cairn-kv/cairn/bench/apiserver"
 	"github.com/cairn-kv/cairn/bench/disklab"
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-// patience limits work that has no planned length.
-const patience = 3 * time.Minute
 
 type clusterConfig struct {
 	size       int                // 3 by default
@@ -113,7 +111,7 @@ func (c *cluster) each(f func(member) error) error {
 
 // start returns when each member answers a linearizable read.
 func (c *cluster) start(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, testtime.Patience)
 	defer cancel()
 	return c.each(func(m member) error {
 		if err := m.disk.Launch(m.Spawn); err != nil {
@@ -186,7 +184,7 @@ func (c *cluster) roles(ctx context.Context) (leader, follower string, err error
 
 // connect returns etcd's client. It connects again quickly, so that it adds no time to a restart.
 func connect(urls ...string) (*clientv3.Client, error) {
-	quickly := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: patience,
+	quickly := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: testtime.Patience,
 		Backoff: backoff.Config{BaseDelay: pollPause, Multiplier: 1, MaxDelay: pollPause}})
 	return clientv3.New(clientv3.Config{Endpoints: urls, Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{quickly}})
@@ -203,7 +201,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// poll calls f until it succeeds or ctx ends.
+// poll calls f until it succeeds or ctx ends. Rows measure these waits, so the pause is fixed.
 func poll(ctx context.Context, f func() error) error {
 	for {
 		err := f()

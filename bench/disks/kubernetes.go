@@ -17,6 +17,7 @@ import (
 
 	"github.com/cairn-kv/cairn/bench/apiserver"
 	"github.com/cairn-kv/cairn/bench/report"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const configMaps = "/api/v1/namespaces/default/configmaps"
@@ -82,7 +83,7 @@ func (c *cluster) loadAPI(ctx context.Context) (report.Sample, error) {
 
 // restartAPI starts the API server again, and lists all ConfigMaps.
 func (c *cluster) restartAPI(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, testtime.Patience)
 	defer cancel()
 	if err := c.api.Start(ctx); err != nil {
 		return err

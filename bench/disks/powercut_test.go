@@ -21,6 +21,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/cairn-kv/cairn/bench/disklab"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -113,17 +114,17 @@ func (c *cutTest) cutUnderLoad(megabytes int, withUpkeep bool) {
 		repeat(c.defragment, 100*time.Millisecond, &c.defragmentations)
 	}
 	c.load.GoesOn(20)
-	require.Eventually(c.t, func() bool {
+	testtime.Until(c.t, "enough work before the cut", func() bool {
 		return overwrites.Load() >= int64(10*megabytes) &&
 			(!withUpkeep || c.compactions.Load() > 0 && c.defragmentations.Load() > 0)
-	}, patience, time.Millisecond)
+	})
 	require.NoError(c.t, c.checkRunning())
 	require.NoError(c.t, c.cutPower())
 }
 
 // restartAndVerify returns an error unless each member comes back with all acknowledged writes.
 func (c *cutTest) restartAndVerify() error {
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(c.t.Context(), testtime.Patience)
 	defer cancel()
 	if err := c.start(ctx); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/bench/disklab"
 	"github.com/cairn-kv/cairn/bench/report"
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // scene is one cluster of each server, and the rows that are measured on them.
@@ -85,7 +86,8 @@ func (r *runner) play(s scene) (err error) {
 
 // compare measures, prints and saves a row.
 func (r *runner) compare(w row, clusters []*cluster) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*(patience+2*w.length+*upkeepLimit))
+	ctx, cancel := context.WithTimeout(context.Background(),
+		2*(testtime.Patience+2*w.length+*upkeepLimit))
 	defer cancel()
 	err := together(clusters, func(_ int, c *cluster) error { return w.setUp(ctx, c) })
 	if err != nil {

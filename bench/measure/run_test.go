@@ -1,13 +1,11 @@
 package measure
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cairn-kv/cairn/compat/process"
 )
@@ -47,9 +45,7 @@ func TestEveryRow(t *testing.T) {
 		Plan: plan, Log: t.Logf, Want: func(string) bool {
 			return true
 		}}
-	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute)
-	defer cancel()
-	rep, err := r.Do(ctx)
+	rep, err := r.Do(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,13 +13,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-func within(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	t.Cleanup(cancel)
-	return ctx
-}
+var within = testtime.Context
 
 // link takes a time for each byte that the client sends.
 type link struct {
@@ -28,6 +26,7 @@ type link struct {
 }
 
 func (l link) Write(p []byte) (int, error) {
+	// real time: a slow link.
 	time.Sleep(time.Duration(len(p)) * l.perByte)
 	return l.Conn.Write(p)
 }
@@ -47,13 +46,13 @@ func (r route) keeps(t *testing.T, perByte time.Duration, use func(*grpc.ClientC
 		}))
 	require.NoError(t, err)
 	defer func() { _ = c.Close() }()
-	watch, err := pb.NewWatchClient(c).Watch(within(t))
+	watch, err := pb.NewWatchClient(c).Watch(testtime.Context(t))
 	require.NoError(t, err)
 	create(t, watch)
 
 	use(c)
 
-	_, err = pb.NewKVClient(c).Put(within(t), &pb.PutRequest{Key: []byte(t.Name())})
+	_, err = pb.NewKVClient(c).Put(testtime.Context(t), &pb.PutRequest{Key: []byte(t.Name())})
 	require.NoError(t, err)
 	got, err := watch.Recv()
 	require.NoError(t, err)
@@ -72,7 +71,7 @@ func create(t *testing.T, watch pb.Watch_WatchClient) {
 
 // atOnce calls f n times at once.
 func atOnce(t *testing.T, n int, f func(context.Context) error) {
-	ctx, results := within(t), make(chan error, n)
+	ctx, results := testtime.Context(t), make(chan error, n)
 	for range n {
 		go func() { results <- f(ctx) }()
 	}

@@ -17,6 +17,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestQuickClients(t *testing.T) {
@@ -73,7 +75,7 @@ func (r route) bursts(t *testing.T) {
 func connectUpstream(t *testing.T, c *grpc.ClientConn, n int) {
 	var calls []pb.Lease_LeaseKeepAliveClient
 	for range n {
-		call, err := pb.NewLeaseClient(c).LeaseKeepAlive(within(t))
+		call, err := pb.NewLeaseClient(c).LeaseKeepAlive(testtime.Context(t))
 		require.NoError(t, err)
 		require.NoError(t, call.Send(&pb.LeaseKeepAliveRequest{ID: 1}))
 		_, err = call.Recv()
@@ -94,9 +96,11 @@ func (r route) slowLink(t *testing.T) {
 
 func (r route) pausedReader(t *testing.T) {
 	r.keeps(t, 0, func(c *grpc.ClientConn) {
-		snapshot, err := pb.NewMaintenanceClient(c).Snapshot(within(t), &pb.SnapshotRequest{})
+		snapshot, err := pb.NewMaintenanceClient(c).Snapshot(testtime.Context(t),
+			&pb.SnapshotRequest{})
 		require.NoError(t, err)
 		part, err := snapshot.Recv()
+		// real time: the client is quiet for at least so long.
 		time.Sleep(40 * time.Second)
 		size := 0
 		for ; err == nil; part, err = snapshot.Recv() {
@@ -112,7 +116,7 @@ func (r route) quietStreams(t *testing.T) {
 		var watches []pb.Watch_WatchClient
 		for i := range 220 {
 			compares(t, c, 1, 1) // hundreds of handshakes at once are too much for a busy nginx
-			w, err := pb.NewWatchClient(c).Watch(within(t))
+			w, err := pb.NewWatchClient(c).Watch(testtime.Context(t))
 			require.NoError(t, err)
 			if watches = append(watches, w); i%2 == 0 { // this request has no answer
 				require.NoError(t, w.Send(&pb.WatchRequest{
@@ -120,6 +124,7 @@ func (r route) quietStreams(t *testing.T) {
 						CancelRequest: &pb.WatchCancelRequest{WatchId: 99}}}))
 			}
 		}
+		// real time: the client is quiet for at least so long.
 		time.Sleep(35 * time.Second)
 		for _, w := range watches {
 			create(t, w)
@@ -131,7 +136,7 @@ func (r route) idlePings(t *testing.T) {
 	c, err := net.Dial("tcp", r.addr)
 	require.NoError(t, err)
 	defer func() { _ = c.Close() }()
-	require.NoError(t, c.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, c.SetDeadline(time.Now().Add(testtime.Patience)))
 	every := 6 * time.Second
 	if r.tls != nil {
 		cfg := r.tls.Clone()
@@ -143,6 +148,7 @@ func (r route) idlePings(t *testing.T) {
 	h := http2.NewFramer(c, c)
 	require.NoError(t, h.WriteSettings())
 	for i := 0; i < 6 && err == nil; i++ {
+		// real time: the client is quiet for at least so long.
 		time.Sleep(every)
 		err = ping(h)
 	}
@@ -173,8 +179,8 @@ func ping(h *http2.Framer) error {
 
 // pages uses gRPC and other requests on one connection, as a proxy does that offers both protocols.
 func (r route) pages(t *testing.T) {
-	c := &http.Client{Timeout: patience, Transport: &http.Transport{TLSClientConfig: r.tls.Clone(),
-		ForceAttemptHTTP2: true, MaxConnsPerHost: 1}}
+	c := &http.Client{Timeout: testtime.Patience, Transport: &http.Transport{
+		TLSClientConfig: r.tls.Clone(), ForceAttemptHTTP2: true, MaxConnsPerHost: 1}}
 	ask := func(method, path, kind, body string) *http.Response {
 		q, err := http.NewRequestWithContext(t.Context(), method, "https://"+r.addr+path,
 			strings.NewReader(body))
@@ -228,8 +234,8 @@ func (r route) names(t *testing.T) {
 	}
 	for _, host := range []string{"etcd:2379", "my-cairn.default", "etcd.example.com"} {
 		for _, request := range requests {
-			q, err := http.NewRequestWithContext(within(t), request[0], "http://"+r.addr+request[1],
-				strings.NewReader(request[2]))
+			q, err := http.NewRequestWithContext(testtime.Context(t), request[0],
+				"http://"+r.addr+request[1], strings.NewReader(request[2]))
 			require.NoError(t, err)
 			q.Host = host
 			a, err := new(http.Transport).RoundTrip(q)

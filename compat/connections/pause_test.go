@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"regexp"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A member reads nothing while its machine stands still. Its clients have not paused for that.
@@ -28,7 +28,7 @@ func TestAPauseOfTheMemberFailsNoRequest(t *testing.T) {
 	require.NoError(t, err)
 	s, err := process.New(cairn, t.TempDir())
 	require.NoError(t, err)
-	require.NoError(t, s.Start(within(t)))
+	require.NoError(t, s.Start(testtime.Context(t)))
 	defer func() { require.NoError(t, s.Kill()) }()
 
 	// Requests wait both for other connections, and for others of their own connection.
@@ -49,13 +49,14 @@ func TestAPauseOfTheMemberFailsNoRequest(t *testing.T) {
 			compares(t, c, 40, 1e6)
 		})
 	}
-	for ctx := within(t); !requestsWait(t, s.Addr); time.Sleep(10 * time.Millisecond) {
-		require.NoError(t, ctx.Err(), "no request waits for memory")
-	}
+	testtime.Until(t, "a request that waits for memory", func() bool {
+		return requestsWait(t, s.Addr)
+	})
 
-	require.NoError(t, s.Cmd.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, s.Pause())
+	// real time: the member stands still for at least so long.
 	time.Sleep(memory.Grace + 2*time.Second)
-	require.NoError(t, s.Cmd.Process.Signal(syscall.SIGCONT))
+	require.NoError(t, s.Resume())
 	speedUp()
 }
 
@@ -67,6 +68,7 @@ type slowAtFirst struct {
 
 func (l slowAtFirst) Write(p []byte) (int, error) {
 	select {
+	// real time: a slow link.
 	case <-time.After(time.Duration(len(p)) * time.Microsecond):
 	case <-l.fast:
 	}

@@ -6,23 +6,20 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/certs"
+	harness "github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var long = flag.Bool("long", false, "also run the slow cases, and those behind nginx and HAProxy")
-
-const patience = 5 * time.Minute
 
 // route is a way to a server.
 type route struct {
@@ -51,7 +48,7 @@ func startRoutes(t *testing.T) (all []route) {
 		if server != "etcd" {
 			s.Program = cairn
 		}
-		require.NoError(t, s.Start(within(t)))
+		require.NoError(t, s.Start(testtime.Context(t)))
 		t.Cleanup(func() {
 			require.NoError(t, s.Kill())
 			if t.Failed() && server != "etcd" {
@@ -100,23 +97,19 @@ func startProxy(t *testing.T, proxy, addr string, places *strings.Replacer) {
 
 // run starts a program, and waits until it listens.
 func run(t *testing.T, addr, program string, args ...string) {
-	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Stderr = t.Output()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	require.NoError(t, cmd.Start())
-	ended := make(chan struct{})
-	go func() { _ = cmd.Wait(); close(ended) }()
-	t.Cleanup(func() { <-ended })
-	for ctx := within(t); ; {
-		if c, err := net.Dial("tcp", addr); err == nil {
-			require.NoError(t, c.Close())
-			return
+	var proxy harness.Server
+	require.NoError(t, proxy.Exec(append([]string{program}, args...)...))
+	t.Cleanup(func() {
+		proxy.Kill()
+		if t.Failed() {
+			t.Log(proxy.LogTail())
 		}
-		select {
-		case <-ended:
-			t.Fatalf("%s has ended", program)
-		case <-time.After(10 * time.Millisecond):
-			require.NoError(t, ctx.Err(), "%s does not listen", program)
+	})
+	require.NoError(t, proxy.Poll(t.Context(), func() error {
+		c, err := net.Dial("tcp", addr)
+		if err != nil {
+			return err
 		}
-	}
+		return c.Close()
+	}))
 }

@@ -1,14 +1,12 @@
 package etcdctl
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -16,6 +14,7 @@ import (
 
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // scene is the cluster and the working directories for one pass through the script.
@@ -36,8 +35,7 @@ func newScene(t *testing.T) *scene {
 		"--strict-reconfig-check=false", "--advertise-client-urls=http://"+listener.Addr().String())
 	require.NoError(t, err)
 	first.Advertise()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := testtime.Context(t)
 	require.NoError(t, first.Start(ctx))
 	t.Cleanup(func() { _ = first.Kill() })
 
@@ -74,7 +72,7 @@ func (s *scene) expand(args []string) (out []string) {
 
 // do prepares what no command can.
 func (s *scene) do(what string, args []string) {
-	t, ctx, conn := s.t, s.t.Context(), s.proxy.server
+	t, ctx, conn := s.t, testtime.Context(s.t), s.proxy.server
 	switch what {
 	case "await-storage-version":
 		require.NoError(t, s.first.WaitStorageVersion(ctx))
@@ -98,14 +96,12 @@ func (s *scene) do(what string, args []string) {
 		require.NoError(t, s.second.Spawn())
 		t.Cleanup(func() { _ = s.second.Kill() })
 		// A member serves when it has applied the entry with its own name.
-		ctx, cancel := context.WithTimeout(ctx, patience)
-		defer cancel()
 		second := dial(t, s.second)
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "the second member", func() bool {
 			second.ResetConnectBackoff()
 			_, err := pb.NewMaintenanceClient(second).Status(ctx, &pb.StatusRequest{})
 			return err == nil
-		}, patience, 20*time.Millisecond)
+		})
 	case "share":
 		b, err := os.ReadFile(filepath.Join(s.theirDir, args[0]))
 		require.NoError(t, err)

@@ -2,7 +2,6 @@ package etcdctl
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,14 +10,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-const patience = 2 * time.Minute // "check perf" takes one
 
 var (
 	etcdServer process.Program
@@ -65,8 +62,7 @@ type result map[string]string
 
 // run runs a row with the tools in bin. dir is the working directory.
 func run(t *testing.T, bin, dir string, r row) result {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := testtime.Context(t)
 	cmd := exec.CommandContext(ctx, filepath.Join(bin, "etcd"+r.tool), r.args...)
 	var stdout, stderr bytes.Buffer
 	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH")}

@@ -3,6 +3,7 @@ package etcdctl2
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -14,17 +15,15 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var (
 	seed   = flag.Uint64("seed", 1, "of the random command lines")
 	random = flag.Int("n", 200, "how many random command lines")
 )
-
-const limit = 30 * time.Second // time limit of one command line
 
 // outcome is the result of a command line.
 type outcome struct {
@@ -70,11 +69,11 @@ func (l line) String() string {
 }
 
 func (s *side) run(t *testing.T, l line) outcome {
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	defer cancel()
+	ctx := testtime.Context(t)
 	words := append([]string(nil), s.tool[1:]...)
 	// A busy machine needs seconds to check a password.
-	words = append(words, "--timeout", limit.String(), "--total-timeout", limit.String())
+	timeout := testtime.Patience.String()
+	words = append(words, "--timeout", timeout, "--total-timeout", timeout)
 	given := false
 	for _, w := range l.words {
 		given = given || strings.HasPrefix(w, "--endpoint") || strings.HasPrefix(w, "-C") ||
@@ -115,18 +114,18 @@ func (s *side) run(t *testing.T, l line) outcome {
 
 // awaitWatchers waits until the server has n watchers, or ctx ends.
 func (s *side) awaitWatchers(ctx context.Context, n int) {
-	for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+	_ = testtime.Poll(ctx, func() error { // the caller reports the end of ctx
 		resp, err := http.Get("http://" + s.server.Addr + "/v2/stats/store")
 		if err != nil {
-			continue
+			return err
 		}
 		var stats struct{ Watchers int }
 		err = json.NewDecoder(resp.Body).Decode(&stats)
-		_ = resp.Body.Close()
-		if err == nil && stats.Watchers == n {
-			return
+		if err == nil && stats.Watchers != n {
+			err = fmt.Errorf("%d watchers", stats.Watchers)
 		}
-	}
+		return errors.Join(err, resp.Body.Close())
+	})
 }
 
 var (
@@ -226,8 +225,7 @@ func newSide(t *testing.T, name string, tool []string, p process.Program) *side 
 		t.Fatal(err)
 	}
 	s.Args = append(s.Args, "--advertise-client-urls", "http://"+s.Addr) // sync leads to this URL
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	defer cancel()
+	ctx := testtime.Context(t)
 	if err := s.Start(ctx); err != nil {
 		t.Fatal(err)
 	}

@@ -6,11 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // The recipe in docs/format/archive.md needs no code of cairn.
@@ -25,10 +26,10 @@ func TestEtcdServesABaseOfTheArchive(t *testing.T) {
 	t.Setenv("ETCD_ARCHIVE_KEY_FILE", key)
 	_, c = start(t, cairnProgram, dir)
 	var done []string
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a base in the archive", func() bool {
 		done, _ = filepath.Glob(archive + "/*/base/*/done")
 		return len(done) > 0
-	}, time.Minute, 20*time.Millisecond)
+	})
 
 	read := func(name string) io.Reader {
 		b, err := os.ReadFile(name)

@@ -1,18 +1,17 @@
 package files
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var etcdProgram, cairnProgram process.Program
@@ -38,8 +37,7 @@ func start(t *testing.T, p process.Program, dir string) (*process.Server, *grpc.
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testtime.Context(t)
 	if err := s.Start(ctx); err != nil {
 		t.Fatal(err)
 	}

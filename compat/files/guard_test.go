@@ -1,14 +1,13 @@
 package files
 
 import (
-	"context"
 	"strings"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // The rollback of a package starts an etcd on the directory. It must not serve, and cairn goes on.
@@ -19,8 +18,7 @@ func TestEtcdDoesNotStartOnTheDataOfCairn(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
+	ctx := testtime.Context(t)
 	for _, history := range [][]process.Program{{cairnProgram}, {etcdProgram, cairnProgram}} {
 		dir := t.TempDir()
 		for _, p := range history {

@@ -54,12 +54,14 @@ func killedInTheMiddle(t *testing.T, begin func() *exec.Cmd, again func() *exec.
 	if out, err := begin().CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	// real time: it only spreads the kills.
 	took := time.Since(began)
 	for i := range kills {
 		cmd := begin()
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
+		// real time: a kill must be harmless at any moment.
 		time.Sleep(took * time.Duration(i+1) / (kills + 1))
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
@@ -131,11 +133,13 @@ func TestKilledTakeOver(t *testing.T) {
 			t.Fatal(err)
 		}
 		if i > 0 {
+			// real time: a kill must be harmless at any moment.
 			time.Sleep(took * time.Duration(i) / kills)
 		} else if began := time.Now(); true { // the first run shows how long it takes
 			if err := m.WaitReady(t.Context()); err != nil {
 				t.Fatal(err)
 			}
+			// real time: it only spreads the kills.
 			took = time.Since(began)
 		}
 		if err := m.Kill(); err != nil {

@@ -119,6 +119,7 @@ func compareLeases(t *testing.T, cairn, etcd *grpc.ClientConn, began time.Time) 
 			got[i] = r
 		}
 		// The TTL starts again after a restore. A new leader of etcd adds a second, and both round.
+		// real time: the bound follows the time that the machine has taken.
 		age := int64(time.Since(began).Seconds()) + 2
 		if d := got[0].TTL - got[1].TTL; -age <= d && d <= age {
 			got[0].TTL = got[1].TTL

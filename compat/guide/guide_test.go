@@ -3,7 +3,6 @@
 package guide
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/manual"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // machines plays the machines a, b and c by folders. $M names the one for systemctl.
@@ -109,8 +109,7 @@ func TestMoveFromEtcdAndBack(t *testing.T) {
 
 // run runs a script in a new directory, and returns that. What it starts ends with the test.
 func run(t *testing.T, script string, args ...string) (dir string) {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
+	ctx := testtime.Context(t)
 	cmd := exec.CommandContext(ctx, "bash", append([]string{"-c", script, "bash"}, args...)...)
 	cmd.Dir, cmd.Env = t.TempDir(), []string{"PATH=" + os.Getenv("PATH")}
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/test/faultlab"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var goV2 = flag.String("go-v2", "", "the watcher with etcd's client/v2: see libraries/run.sh")
@@ -49,11 +50,16 @@ func TestLibrariesBesideWritersAndThroughCuts(t *testing.T) {
 	for _, name := range []string{"etcd3", "node-etcd"} {
 		outputs["npm "+name] = s.start("node", "libraries/watcher.js", name, s.follower.URL())
 	}
-	prints := func(out *process.Output, word string) bool {
-		return s.eventually(func() bool { return strings.Contains(out.String(), word+"\n") })
+	awaitWord := func(name, word string) {
+		testtime.UntilNoError(t, word+" from "+name, func() error {
+			if out := outputs[name].String(); !strings.Contains(out, word+"\n") {
+				return fmt.Errorf("it has printed: %s", out)
+			}
+			return nil
+		})
 	}
-	for name, out := range outputs {
-		require.True(t, prints(out, "ready"), "%s: %s", name, out)
+	for name := range outputs {
+		awaitWord(name, "ready")
 	}
 
 	want := []string{"ready", "/k/end", "done"}
@@ -73,8 +79,7 @@ func TestLibrariesBesideWritersAndThroughCuts(t *testing.T) {
 	require.NoError(t, s.putInBoth("/k/end"))
 	slices.Sort(want)
 	for name, out := range outputs {
-		if assert.True(t, prints(out, "done"), "%s: %s", name, out) {
-			assert.Equal(t, want, slices.Sorted(strings.FieldsSeq(out.String())), name)
-		}
+		awaitWord(name, "done")
+		assert.Equal(t, want, slices.Sorted(strings.FieldsSeq(out.String())), name)
 	}
 }

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,9 +18,10 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/faultlab"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-var cairn, etcd = os.Getenv("CAIRN_PROGRAM"), os.Getenv("ETCD_PROGRAM")
+var cairn, etcd = os.Getenv("CAIRN_BIN"), os.Getenv("ETCD_PROGRAM")
 
 func TestMain(m *testing.M) {
 	if cairn == "" || etcd == "" {
@@ -48,7 +47,7 @@ type scene struct {
 }
 
 func newScene(t *testing.T, program string) *scene {
-	s := &scene{t: t, ctx: process.Within(t, 4*process.Patience), program: program}
+	s := &scene{t: t, ctx: testtime.Context(t), program: program}
 	var err error
 	s.Cluster, err = faultlab.Start(s.ctx, program)
 	require.NoError(t, err)
@@ -67,15 +66,8 @@ type observations map[string]string
 func compare(t *testing.T, play func(*scene) observations) {
 	t.Parallel()
 	var want, got observations
-	var both sync.WaitGroup
-	run := func(name, program string, seen *observations) {
-		both.Go(func() {
-			t.Run(name, func(t *testing.T) { *seen = play(newScene(t, program)) })
-		})
-	}
-	run("etcd", etcd, &want)
-	run("cairn", cairn, &got)
-	both.Wait()
+	t.Run("etcd", func(t *testing.T) { want = play(newScene(t, etcd)) })
+	t.Run("cairn", func(t *testing.T) { got = play(newScene(t, cairn)) })
 	require.NotEmpty(t, want)
 	for name := range want {
 		if want[name] == got[name] {
@@ -97,16 +89,10 @@ func (s *scene) dial(addr string) *grpc.ClientConn {
 
 // start runs a program until the test ends.
 func (s *scene) start(command ...string) *process.Output {
-	out := new(process.Output)
-	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = []string{"NODE_PATH=" + os.Getenv("NODE_PATH")}
-	require.NoError(s.t, cmd.Start())
-	s.t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	return out
+	program := process.Server{Env: []string{"NODE_PATH=" + os.Getenv("NODE_PATH")}}
+	require.NoError(s.t, program.Exec(command...))
+	s.t.Cleanup(program.Kill)
+	return program.Out
 }
 
 // routes returns the addresses that lead to the follower. cairn's gRPC proxy must change nothing,
@@ -125,20 +111,10 @@ func (s *scene) routes() map[string]string {
 	return routes
 }
 
-// eventually reports whether done became true before the end of the scene.
-func (s *scene) eventually(done func() bool) bool {
-	for !done() {
-		if s.ctx.Err() != nil {
-			return false
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	return true
-}
-
 // during calls work at the beginning of a fault, and returns when all members are well again.
 func (s *scene) during(fault faultlab.Fault, lasts time.Duration, work func()) {
 	require.NoError(s.t, fault(s.Cluster, s.follower))
+	// real time: the fault lasts at least so long.
 	end := time.After(lasts)
 	work()
 	<-end

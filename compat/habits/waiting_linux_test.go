@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/cairn-kv/cairn/test/faultlab"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // outage is longer than the time after which a member ends the streams that require a leader,
@@ -42,7 +43,7 @@ func (s *scene) queueUp(addr, method, name string) <-chan error {
 		ctx := clientv3.WithRequireLeader(s.ctx)
 		result <- conn.Invoke(ctx, method, request, new(emptypb.Empty))
 	}()
-	require.True(s.t, s.eventually(func() bool { return s.hasWaiter(name) }), name)
+	testtime.Until(s.t, "the key of "+name, func() bool { return s.hasWaiter(name) })
 	return result
 }
 
@@ -84,9 +85,9 @@ func TestWhichCallsEndInAnOutage(t *testing.T) {
 				calls[name] = s.queueUp(addr, method, name)
 			}
 		}
-		require.True(s.t, s.eventually(func() bool { // each call has done its reads
+		testtime.Until(s.t, "a watcher for each call", func() bool { // each call has done its reads
 			return s.metric("etcd_debugging_mvcc_watcher_total") == fmt.Sprint(len(calls))
-		}))
+		})
 		for route, addr := range routes {
 			watchers["Go watch at the "+route] = s.watchWithGo(addr, "idle")
 			watchers["gRPC watch at the "+route] = s.watchWithGRPC(addr, "idle")

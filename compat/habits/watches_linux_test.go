@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/test/faultlab"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const (
@@ -78,9 +79,9 @@ func TestCountersBesideConcurrentWriters(t *testing.T) {
 		seen := observations{"responses": w.describe(services)}
 		require.NoError(s.t, conn.Close())
 		// A server counts a response after it has sent it, but before it ends the stream.
-		require.True(s.t, s.eventually(func() bool {
+		testtime.Until(s.t, "the end of the stream", func() bool {
 			return s.metric(`grpc_server_handled_total{.*serverpb.Watch.*}`) != ""
-		}))
+		})
 		for _, name := range []string{"etcd_debugging_mvcc_current_revision",
 			"etcd_debugging_mvcc_keys_total", "etcd_mvcc_put_total",
 			"etcd_debugging_mvcc_events_total", "grpc_server_started_total{.*serverpb.Watch.*}",

@@ -8,13 +8,14 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // An etcd refuses all writes during any CORRUPT alarm. So the cairns beside it must do the same.
 func TestCorruptAlarmBesideEtcd(t *testing.T) {
 	x := begin(t, nil, func(process.Program) []string { return []string{"--log-level", "info"} },
 		cairnProgram, etcdProgram, cairnProgram)
-	require.True(t, logged(x.members[0], "an etcd is a member"))
+	awaitLog(t, x.members[0], "an etcd is a member")
 	alarm := func(action pb.AlarmRequest_AlarmAction) {
 		_, err := pb.NewMaintenanceClient(x.conns[1]).Alarm(x.ctx(),
 			&pb.AlarmRequest{Action: action, MemberID: x.ids[2], Alarm: pb.AlarmType_CORRUPT})
@@ -26,7 +27,7 @@ func TestCorruptAlarmBesideEtcd(t *testing.T) {
 		require.ErrorContains(t, err, "corrupt cluster")
 	}
 	alarm(pb.AlarmRequest_DEACTIVATE)
-	x.await("end of the alarm on its member", func() bool {
+	testtime.Until(x.t, "end of the alarm on its member", func() bool {
 		_, err := pb.NewKVClient(x.conns[2]).Range(x.ctx(), &pb.RangeRequest{Key: []byte("k")})
 		return err == nil
 	})

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -129,20 +129,10 @@ func (x *mix) holds(at int) history.Position {
 	return page.Holds
 }
 
-// await waits until holds returns true.
-func (x *mix) await(what string, holds func() bool) {
-	x.t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			x.t.Fatalf("no %s", what)
-		}
-	}
-}
-
 // sameMembers waits until all members have the same member list.
 func (x *mix) sameMembers() {
 	x.t.Helper()
-	x.await("agreement on the members", func() bool {
+	testtime.Until(x.t, "agreement on the members", func() bool {
 		lists := map[string]bool{}
 		for _, c := range x.conns {
 			l, err := pb.NewClusterClient(c).MemberList(x.ctx(), &pb.MemberListRequest{})
@@ -194,7 +184,9 @@ func TestCairnJoinsEtcd(t *testing.T) {
 				if code, body := x.v2Put(0, "k"); code != http.StatusCreated {
 					t.Fatal(code, body)
 				}
-				x.await("the v2 key at the cairn", func() bool { return x.v2Has(cairn, "k") })
+				testtime.Until(x.t, "the v2 key at the cairn", func() bool {
+					return x.v2Has(cairn, "k")
+				})
 			}
 			x.agree()
 			x.sameMembers()
@@ -237,13 +229,15 @@ func TestEtcdJoinsCairn(t *testing.T) {
 		t.Fatal("the members trust their marks beside an etcd")
 	}
 	x.remove()
-	x.await("marks after the etcd has gone", func() bool { return x.holds(0).Agrees(x.holds(1)) })
+	testtime.Until(x.t, "marks after the etcd has gone", func() bool {
+		return x.holds(0).Agrees(x.holds(1))
+	})
 	for _, at := range []int{0, 1} {
 		if !x.v2Has(at, "before0") || !x.v2Has(at, "before1") {
 			t.Fatalf("member %d has lost keys of the v2 API", at)
 		}
 	}
-	x.await("writes of the v2 API after the etcd has gone", func() bool {
+	testtime.Until(x.t, "writes of the v2 API after the etcd has gone", func() bool {
 		code, _ := x.v2Put(1, "after")
 		return code == http.StatusCreated
 	})
@@ -287,7 +281,7 @@ func TestCairnSparesEtcd34(t *testing.T) {
 	t.Cleanup(func() { _ = m.Kill() })
 	select {
 	case <-m.Exited():
-	case <-time.After(patience):
+	case <-time.After(testtime.Patience):
 		t.Fatal("the cairn has joined the cluster")
 	}
 	if out := m.LogTail(); !strings.Contains(out, advice) {
@@ -315,21 +309,16 @@ func TestNewClusterWithEtcd34(t *testing.T) {
 	for _, m := range members[:2] {
 		x.connect(m)
 	}
-	if !logged(members[2], "incompatible version") {
-		t.Fatalf("the log of the cairn has no reason:\n%s", members[2].LogTail())
-	}
+	awaitLog(t, members[2], "incompatible version")
 	x.members = members[:2]
 	x.write(rand.New(rand.NewPCG(1, 1)), 50, 0, 1)
 	x.running()
 }
 
-// logged waits until a member has logged a text.
-func logged(m *process.Server, text string) bool {
-	deadline := time.Now().Add(patience)
-	for ; time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		if b, err := os.ReadFile(m.LogFile()); err == nil && strings.Contains(string(b), text) {
-			return true
-		}
-	}
-	return false
+// awaitLog waits until a member has logged a text.
+func awaitLog(t *testing.T, m *process.Server, text string) {
+	t.Helper()
+	testtime.Until(t, text+" in the log", func() bool {
+		return strings.Contains(m.Printed(), text)
+	})
 }

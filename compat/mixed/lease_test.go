@@ -6,6 +6,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestLeasesOutliveALeadingEtcd renews a lease while an etcd leads. An etcd does not write renewals
@@ -30,26 +32,23 @@ func TestLeasesOutliveALeadingEtcd(t *testing.T) {
 		}
 	}
 	const between = ttl * time.Second / 3 // as official clients renew
+	// real time: the lease must age on the clocks of real servers.
 	for began := time.Now(); time.Since(began) < (ttl+1)*time.Second; time.Sleep(between) {
 		renew(0)
 	}
 	renew(0)
 	x.lead(1)
+	// real time: the lease must age on the clocks of real servers.
 	time.Sleep(between)
 	for range 2 {
 		renew(1)
+		// real time: the lease must age on the clocks of real servers.
 		time.Sleep(between)
 	}
-	// Without renewals, the lease ends.
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+	testtime.Until(t, "the end of the lease without renewals", func() bool {
 		r, err := pb.NewLeaseClient(x.conns[2]).LeaseTimeToLive(x.ctx(),
 			&pb.LeaseTimeToLiveRequest{ID: id})
 		check(t, err)
-		if r.TTL < 0 {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the lease does not end")
-		}
-	}
+		return r.TTL < 0
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -47,10 +48,10 @@ func startLoad(t *testing.T, name string, endpoints []string) *load {
 	check(t, err)
 	t.Cleanup(func() { _, _ = l.client.Close(), l.etcd.Close() })
 	l.watcher = l.AddWatcher(workload.Etcd(l.etcd))
-	lease, err := l.client.Grant(within(t), keptTTL)
+	lease, err := l.client.Grant(testtime.Context(t), keptTTL)
 	check(t, err)
 	l.kept = lease.ID
-	_, err = l.client.Put(within(t), "leased by "+name, "x", client.WithLease(lease.ID))
+	_, err = l.client.Put(testtime.Context(t), "leased by "+name, "x", client.WithLease(lease.ID))
 	check(t, err)
 	alive, err := l.client.KeepAlive(t.Context(), lease.ID)
 	check(t, err)
@@ -78,15 +79,10 @@ func (l *load) renewAfterOutage() {
 	go func() {
 		for l.t.Context().Err() == nil {
 			_, _ = l.client.KeepAliveOnce(l.t.Context(), l.kept) // keptLives reports a lost lease
+			// real time: the pace of the load.
 			time.Sleep(time.Second)
 		}
 	}()
-}
-
-func within(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	t.Cleanup(cancel)
-	return ctx
 }
 
 // use tells the clients which members there are now.
@@ -99,13 +95,14 @@ func (l *load) use(endpoints []string) {
 func (l *load) lease(enough context.Context) {
 	for n := 0; enough.Err() == nil; n++ {
 		key := fmt.Sprintf("%slease/%04d", l.Prefix, n)
-		ctx, cancel := context.WithTimeout(l.t.Context(), patience)
+		ctx, cancel := context.WithTimeout(l.t.Context(), testtime.Patience)
 		l.granted[key] = l.Now()
 		if g, err := l.client.Grant(ctx, shortTTL); err == nil {
 			// after a long election, the lease may have ended already
 			_, _ = l.client.Put(ctx, key, "x", client.WithLease(g.ID))
 		}
 		cancel()
+		// real time: the pace of the load.
 		time.Sleep(100 * time.Millisecond)
 	}
 }
@@ -145,7 +142,7 @@ func (l *load) finish(x *mix) (result string) {
 
 func (l *load) keptLives(c *grpc.ClientConn) {
 	l.t.Helper()
-	r, err := pb.NewLeaseClient(c).LeaseTimeToLive(within(l.t),
+	r, err := pb.NewLeaseClient(c).LeaseTimeToLive(testtime.Context(l.t),
 		&pb.LeaseTimeToLiveRequest{ID: int64(l.kept), Keys: true})
 	check(l.t, err)
 	if r.TTL < 0 || len(r.Keys) != 1 {

@@ -17,6 +17,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var tableFile = flag.String("table", "", "write the results of TestMatrix to this file, in Markdown")
@@ -187,7 +188,7 @@ func replaceMembers(t *testing.T, etcd process.Program, version string) (there, 
 	l := startLoad(t, "load", addresses(x.members))
 	x.settle()
 	if version == "3.4" {
-		out, err := exec.CommandContext(within(t), cairnProgram.Path, "ctl", "--endpoints",
+		out, err := exec.CommandContext(x.ctx(), cairnProgram.Path, "ctl", "--endpoints",
 			strings.Join(addresses(x.members), ","), "member", "replace",
 			fmt.Sprintf("%x", x.ids[0]), "new", "--peer-urls", "http://127.0.0.1:1").
 			CombinedOutput()
@@ -212,6 +213,7 @@ func replaceMembers(t *testing.T, etcd process.Program, version string) (there, 
 	}
 	x.agree()
 	l = startLoad(t, "again", addresses(x.members))
+	// real time: nothing may happen, however long this takes.
 	time.Sleep(versionsEvery) // a leader that raises the version by itself has done it now
 	for i := range 3 {
 		x.replaceFirst(etcd, fmt.Sprintf("etcd%d", i+1), l)
@@ -236,7 +238,7 @@ func TestUpgradeFinish(t *testing.T) {
 		t.Helper()
 		args := append(strings.Fields(command), "--endpoints",
 			strings.Join(addresses(x.members), ","))
-		out, err := exec.CommandContext(within(t), cairnProgram.Path, args...).CombinedOutput()
+		out, err := exec.CommandContext(x.ctx(), cairnProgram.Path, args...).CombinedOutput()
 		if !strings.Contains(string(out), want) {
 			t.Fatalf("cairn %s does not say %q: %v\n%s", command, want, err, out)
 		}
@@ -247,6 +249,7 @@ func TestUpgradeFinish(t *testing.T) {
 	says("ctl upgrade finish", "runs etcd 3.6.")
 	x.takeOver(1)
 	x.takeOver(2)
+	// real time: nothing may happen, however long this takes.
 	time.Sleep(versionsEvery)
 	says("doctor", "the cluster stays at 3.6")
 	says("migrate cluster", "cairn ctl upgrade finish")
@@ -276,7 +279,7 @@ func (x *mix) awaitVersion(version string) {
 // run runs cairn.
 func run(t *testing.T, args ...string) {
 	t.Helper()
-	if out, err := exec.CommandContext(within(t), cairnProgram.Path, args...).
+	if out, err := exec.CommandContext(testtime.Context(t), cairnProgram.Path, args...).
 		CombinedOutput(); err != nil {
 		t.Fatalf("cairn %q: %v\n%s", args, err, out)
 	}

@@ -2,6 +2,7 @@ package mixed
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -23,6 +24,7 @@ import (
 
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var etcdProgram, oldEtcdProgram, cairnProgram process.Program
@@ -45,8 +47,6 @@ func TestMain(m *testing.M) {
 	os.RemoveAll(dir)
 	os.Exit(code)
 }
-
-const patience = 30 * time.Second
 
 // mix is a cluster of members of both kinds.
 type mix struct {
@@ -133,31 +133,23 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func (x *mix) ctx() context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	x.t.Cleanup(cancel)
-	return ctx
-}
+func (x *mix) ctx() context.Context { return testtime.Context(x.t) }
 
 // lead moves leadership to a member.
 func (x *mix) lead(to int) {
 	x.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	testtime.UntilNoError(x.t, fmt.Sprintf("member %d as the leader", to), func() error {
 		s, err := pb.NewMaintenanceClient(x.conns[to]).Status(x.ctx(), &pb.StatusRequest{})
 		check(x.t, err)
 		if s.Leader == x.ids[to] {
-			return
+			return nil
 		}
-		for i, id := range x.ids {
-			if id == s.Leader {
-				_, err = pb.NewMaintenanceClient(x.conns[i]).MoveLeader(x.ctx(),
-					&pb.MoveLeaderRequest{TargetID: x.ids[to]})
-			}
+		if i := slices.Index(x.ids, s.Leader); i >= 0 {
+			_, err = pb.NewMaintenanceClient(x.conns[i]).MoveLeader(x.ctx(),
+				&pb.MoveLeaderRequest{TargetID: x.ids[to]})
 		}
-		if time.Now().After(deadline) {
-			x.t.Fatalf("member %d does not become the leader: %v", to, err)
-		}
-	}
+		return errors.Join(fmt.Errorf("%x leads", s.Leader), err)
+	})
 }
 
 // write sends random changes to random members. up lists the running ones.
@@ -209,27 +201,23 @@ func (x *mix) write(r *rand.Rand, n int, up ...int) {
 // of the last revisions that are not compacted.
 func (x *mix) agree() {
 	x.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
-		same := true
-		var first *pb.StatusResponse
-		for _, c := range x.conns {
+	var first *pb.StatusResponse
+	testtime.Until(x.t, "the same index on all members", func() bool {
+		for i, c := range x.conns {
 			s, err := pb.NewMaintenanceClient(c).Status(x.ctx(), &pb.StatusRequest{})
 			check(x.t, err)
-			if first == nil {
+			if i == 0 {
 				first = s
 			}
-			same = same && s.RaftAppliedIndex == first.RaftAppliedIndex &&
-				s.Header.Revision == first.Header.Revision
-		}
-		if same {
-			for rev := max(1, first.Header.Revision-40); rev <= first.Header.Revision; rev += 10 {
-				x.compare(rev)
+			if s.RaftAppliedIndex != first.RaftAppliedIndex ||
+				s.Header.Revision != first.Header.Revision {
+				return false
 			}
-			return
 		}
-		if time.Now().After(deadline) {
-			x.t.Fatal("the members do not reach the same index")
-		}
+		return true
+	})
+	for rev := max(1, first.Header.Revision-40); rev <= first.Header.Revision; rev += 10 {
+		x.compare(rev)
 	}
 }
 
@@ -314,13 +302,16 @@ func (x *mix) leases(lead int) {
 		for j, other := range x.conns {
 			ka, err := pb.NewLeaseClient(other).LeaseKeepAlive(x.ctx())
 			check(x.t, err)
+			asked := time.Now()
 			check(x.t, ka.Send(&pb.LeaseKeepAliveRequest{ID: g.ID}))
 			k, err := ka.Recv()
 			check(x.t, err)
 			ttl, err := pb.NewLeaseClient(other).LeaseTimeToLive(x.ctx(),
 				&pb.LeaseTimeToLiveRequest{ID: g.ID, Keys: true})
 			check(x.t, err)
-			if k.TTL != 100 || ttl.TTL < 90 || len(ttl.Keys) != 1 {
+			// real time: a slow machine lowers the bound by the time that it has taken.
+			least := 99 - int64(time.Since(asked)/time.Second)
+			if k.TTL != 100 || ttl.TTL < least || len(ttl.Keys) != 1 {
 				x.t.Fatalf("leader %d: lease of member %d on member %d: renewed to %d, %v", lead, i, j, k.TTL, ttl)
 			}
 		}
@@ -353,25 +344,19 @@ func TestV2WritesSpareEtcd(t *testing.T) {
 	}
 	x.write(rand.New(rand.NewPCG(1, 1)), 50, 0, 1, 2)
 	x.agree()
-	for deadline := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
+	// Members have to be connected for a while first.
+	testtime.UntilNoError(t, "the removal of the etcd", func() error {
 		_, err := pb.NewClusterClient(x.conns[0]).MemberRemove(x.ctx(),
 			&pb.MemberRemoveRequest{ID: x.ids[1]})
-		if err == nil {
-			break
-		}
-		if time.Now().After(deadline) { // members have to be connected for a while first
-			t.Fatal(err)
-		}
-	}
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+		return err
+	})
+	testtime.UntilNoError(t, "a v2 write without the etcd", func() error {
 		code, body := put(2)
-		if code == http.StatusCreated {
-			return
+		if code != http.StatusCreated {
+			return fmt.Errorf("%d %s", code, body)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("after the etcd was removed: %d %s", code, body)
-		}
-	}
+		return nil
+	})
 }
 
 // TestQuotasSpareEtcd: an etcd would execute a put that a quota rejects. So a cairn sets no quota
@@ -389,12 +374,11 @@ func TestQuotasSpareEtcd(t *testing.T) {
 			}
 			for _, i := range []int{0, 2} {
 				// Until the etcd has connected, its version is unknown.
-				err := set(i)
-				for deadline := time.Now().Add(patience); err != nil &&
-					strings.Contains(err.Error(), "has not connected yet") &&
-					time.Now().Before(deadline); err = set(i) {
-					time.Sleep(50 * time.Millisecond)
-				}
+				var err error
+				testtime.Until(t, "the connection of the etcd", func() bool {
+					err = set(i)
+					return err == nil || !strings.Contains(err.Error(), "has not connected yet")
+				})
 				if status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(),
 					"is an etcd, which does not know limits") {
 					t.Fatalf("member %d sets a quota beside an etcd: %v", i, err)

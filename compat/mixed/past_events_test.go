@@ -16,6 +16,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // etcdLife is a cluster of three real etcds, and what its operators do to it over the years.
@@ -60,7 +61,7 @@ func (l *etcdLife) ctl(command string) {
 // awaitClusterVersion waits until no member remembers an earlier version.
 func (l *etcdLife) awaitClusterVersion() {
 	for _, m := range l.members {
-		l.await("version "+l.version, func() bool {
+		testtime.Until(l.t, "version "+l.version, func() bool {
 			resp, err := http.Get("http://" + m.Addr + "/version")
 			check(l.t, err)
 			defer func() { _ = resp.Body.Close() }()
@@ -153,7 +154,7 @@ func (l *etcdLife) startLearner() (m *process.Server, id uint64) {
 			l.t.Logf("%s:\n%s", name, m.LogTail())
 		}
 	})
-	l.await("start of "+name, func() bool {
+	testtime.Until(l.t, "start of "+name, func() bool {
 		// A leader of 3.4 or 3.5 sends its last snapshot, which has to list the new member.
 		l.write(l.chance, 10, 0)
 		list, err := pb.NewClusterClient(l.conns[0]).MemberList(l.ctx(), &pb.MemberListRequest{})

@@ -16,6 +16,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // checksOften turns on all checks for corruption of etcd 3.7.
@@ -66,13 +67,13 @@ func TestACairnThatDiffersStopsOnlyItself(t *testing.T) {
 	odd := x.members[2]
 	odd.Program = cairnProgram
 	check(t, odd.Spawn())
-	x.await("refusal of reads", func() bool {
+	testtime.Until(x.t, "refusal of reads", func() bool {
 		_, err := pb.NewKVClient(x.conns[2]).Range(x.ctx(),
 			&pb.RangeRequest{Key: []byte("falsified"), Serializable: true})
 		return err != nil && strings.Contains(err.Error(), "corrupt cluster")
 	})
 	x.hasNoAlarm()
-	require.True(t, logged(odd, "this member serves no clients, and the others go on"))
+	awaitLog(t, odd, "this member serves no clients, and the others go on")
 	for _, page := range []string{"/health", "/readyz"} {
 		resp, err := http.Get("http://" + odd.Addr + page)
 		check(t, err)
@@ -92,7 +93,7 @@ func TestACairnThatDiffersStopsOnlyItself(t *testing.T) {
 	}
 	x.lead(0)
 	before := checks()
-	x.await("check of the leader", func() bool { return checks() > before+1 })
+	testtime.Until(x.t, "check of the leader", func() bool { return checks() > before+1 })
 	x.write(r, 50, 0, 1)
 	x.hasNoAlarm()
 
@@ -116,7 +117,7 @@ func TestAnEtcdThatDiffersGetsNoAlarmFromACairn(t *testing.T) {
 	check(t, x.members[2].Start(x.ctx()))
 	x.members[1].Program = cairnProgram
 	x.restart(1)
-	require.True(t, logged(x.members[1], "members hold different data"))
+	awaitLog(t, x.members[1], "members hold different data")
 	x.reconnect(1)
 	x.hasNoAlarm()
 	x.write(rand.New(rand.NewPCG(1, 1)), 50, 0, 1)
@@ -136,7 +137,7 @@ func TestAFullCairnRefusesOnlyItsOwnClients(t *testing.T) {
 			&pb.PutRequest{Key: []byte("k"), Value: value})
 		return err
 	}
-	x.await("full database", func() bool { return put(2) != nil })
+	testtime.Until(x.t, "full database", func() bool { return put(2) != nil })
 	require.ErrorContains(t, put(2), "database space exceeded")
 	require.NoError(t, put(0))
 	x.hasNoAlarm()
@@ -147,7 +148,7 @@ func (x *mix) awaitQuarantine(who int) {
 	x.t.Helper()
 	x.members[who].Program = cairnProgram
 	check(x.t, x.members[who].Spawn())
-	require.True(x.t, logged(x.members[who], "this member serves no clients"))
+	awaitLog(x.t, x.members[who], "this member serves no clients")
 }
 
 // The etcd that is left lacks entries, so it cannot get the vote of the cairn.
@@ -169,7 +170,7 @@ func TestAQuarantinedCairnPassesItsLogOn(t *testing.T) {
 	check(t, x.members[0].Kill())
 	check(t, x.members[1].Start(x.ctx()))
 	x.reconnect(1)
-	x.await("the right value", func() bool {
+	testtime.Until(x.t, "the right value", func() bool {
 		r, err := pb.NewKVClient(x.conns[1]).Range(x.ctx(),
 			&pb.RangeRequest{Key: []byte("falsified")})
 		return err == nil && string(r.Kvs[0].Value) == "the right value"

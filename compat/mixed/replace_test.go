@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func addresses(members []*process.Server) (addrs []string) {
@@ -104,19 +105,9 @@ func (x *mix) replaceFirst(p process.Program, name string, clients *load) {
 		slices.Delete(x.ids, 0, 1)
 }
 
-// again repeats a call until it succeeds. Each try has a third of the time, because an etcd that
+// again repeats a call until it succeeds. Each try has a limit of its own, because an etcd that
 // leads drops a membership change without an answer if it has not finished the previous one.
 func (x *mix) again(f func(context.Context) error) {
 	x.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(x.t.Context(), patience/3)
-		err := f(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			x.t.Fatal(err)
-		}
-	}
+	testtime.UntilNoError(x.t, "a successful call", testtime.Attempts(10*time.Second, f))
 }

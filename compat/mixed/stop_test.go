@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
@@ -63,14 +62,13 @@ func TestCairnTakesOverTheLastEtcd(t *testing.T) {
 	}
 }
 
-// patientCairns makes the request timeout of a cairn as long as the patience of the test. A lost
-// write waits until the etcd has stopped and its successor has started. The request timeout is 5 s
-// and two election timeouts.
+// patientCairns gives a cairn a request timeout of 30 s: 5 s and two election timeouts. A lost
+// write waits until the etcd has stopped and its successor has started.
 func patientCairns(p process.Program) []string {
 	if p.Kind != process.Cairn {
 		return nil
 	}
-	return []string{"--election-timeout", fmt.Sprint((patience - 5*time.Second).Milliseconds() / 2)}
+	return []string{"--election-timeout", "12500"}
 }
 
 // writeAll is 16 clients that write to some members all the time. No write may fail.

@@ -5,11 +5,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Until the upgrade is finished, 0.3.0 reads and continues the timeline.
@@ -29,10 +29,10 @@ func TestArchiveOutlastsARollback(t *testing.T) {
 		} else {
 			m.Start("--history-keep", "1h")
 		}
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "a base in the archive", func() bool {
 			bases, _ := filepath.Glob(store + "/*/base/*/done")
 			return len(bases) > 0
-		}, process.Patience, 20*time.Millisecond)
+		})
 		run(program, "put", "k", fmt.Sprint(i), "--endpoints", m.URL())
 		m.Stop()
 		require.NoDirExists(t, filepath.Join(m.Dir, "member/history"), "0.3.0 would never delete it")

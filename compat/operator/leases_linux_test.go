@@ -10,6 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // longTTL is so long that its lease gets no checkpoint between two renewals of a test.
@@ -54,7 +55,7 @@ func (c cluster) handOver(id client.LeaseID, from, to *process.Member) {
 func (c cluster) entriesOf(renewals int, id client.LeaseID) int {
 	m := c.Leader()
 	index := func() int {
-		s, err := c.clients[m].Status(process.Within(c.t, process.Patience), m.URL())
+		s, err := c.clients[m].Status(testtime.Context(c.t), m.URL())
 		require.NoError(c.t, err)
 		return int(s.RaftIndex)
 	}
@@ -72,7 +73,7 @@ func TestRenewalsAreLoggedUntilTheUpgradeIsFinished(t *testing.T) {
 	c := newCluster(t, previous, func(*process.Member) {})
 	c.Stop() // the writers, because they would make entries
 	a, b, old := c.Members[0], c.Members[1], c.Members[2]
-	lease, err := c.clients[a].Grant(process.Within(t, process.Patience), longTTL)
+	lease, err := c.clients[a].Grant(testtime.Context(t), longTTL)
 	require.NoError(t, err)
 	const renewals = 50
 

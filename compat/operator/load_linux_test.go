@@ -21,6 +21,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -66,7 +67,7 @@ func connect(t *testing.T, m *process.Member) *client.Client {
 	c, err := client.New(client.Config{Endpoints: []string{m.URL()}, Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial},
-			MinConnectTimeout: process.Patience})}})
+			MinConnectTimeout: testtime.Patience})}})
 	require.NoError(t, err)
 	return c
 }
@@ -207,7 +208,7 @@ func (l *load) finish(g *process.Group) {
 		for _, o := range l.Writes(0) {
 			require.Equal(l.t, first[o.Value], has[o.Value], "%s on member %s", o.Value, m.Name)
 		}
-		alarms, err := l.clients[m].AlarmList(process.Within(l.t, process.Patience))
+		alarms, err := l.clients[m].AlarmList(testtime.Context(l.t))
 		require.NoError(l.t, err)
 		require.Empty(l.t, alarms.Alarms)
 	}
@@ -233,16 +234,5 @@ func request(ctx context.Context, method, url string) ([]byte, error) {
 // until repeats a call until it succeeds.
 func until(t *testing.T, what string, call func(context.Context) error) {
 	t.Helper()
-	patience := process.Within(t, process.Patience)
-	poll := time.NewTicker(20 * time.Millisecond)
-	defer poll.Stop()
-	for ; ; <-poll.C {
-		ctx, cancel := context.WithTimeout(context.Background(), attempt)
-		err := call(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		require.NoError(t, patience.Err(), "%s: %v", what, err)
-	}
+	testtime.UntilNoError(t, what, testtime.Attempts(attempt, call))
 }

@@ -5,11 +5,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // archivedGroup starts three members of a program, and waits for the first base of their archive.
@@ -22,10 +22,10 @@ func archivedGroup(t *testing.T, program string) (g *process.Group, store string
 	}
 	g.Start()
 	betweenElections(t, 0, "put", "k", "kept", "--endpoints", g.Members[0].URL())
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a base in the archive", func() bool {
 		bases, _ := filepath.Glob(store + "/*/base/*/done")
 		return len(bases) > 0
-	}, process.Patience, 20*time.Millisecond)
+	})
 	return g, store
 }
 

@@ -12,11 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // peerHash asks a member for its hash, as another member does. Only a cairn names the compaction.
 func peerHash(t *testing.T, m *process.Member, rev int64, compacted string) uint32 {
-	q, err := http.NewRequestWithContext(process.Within(t, process.Patience), http.MethodGet,
+	q, err := http.NewRequestWithContext(testtime.Context(t), http.MethodGet,
 		m.PeerURL()+"/members/hashkv", strings.NewReader(fmt.Sprintf(`{"revision":%d}`, rev)))
 	require.NoError(t, err)
 	if compacted != "" {
@@ -36,7 +37,7 @@ func peerHash(t *testing.T, m *process.Member, rev int64, compacted string) uint
 func TestAnUpgradeAfterARaisedRevisionFindsEqualData(t *testing.T) {
 	t.Parallel()
 	source := process.StartSingle(t)
-	_, err := source.Connect().Put(process.Within(t, process.Patience), "key", "value")
+	_, err := source.Connect().Put(testtime.Context(t), "key", "value")
 	require.NoError(t, err)
 	backup := filepath.Join(t.TempDir(), "backup.db")
 	run(t, process.Binary, "ctl", "snapshot", "save", backup, "--endpoints", source.URL())
@@ -52,12 +53,12 @@ func TestAnUpgradeAfterARaisedRevisionFindsEqualData(t *testing.T) {
 	}
 	g.Start()
 	c := upgraded.Connect()
-	put, err := c.Put(process.Within(t, process.Patience), "key", "later")
+	put, err := c.Put(testtime.Context(t), "key", "later")
 	require.NoError(t, err)
 	rev := put.Header.Revision
-	_, err = old.Connect().Get(process.Within(t, process.Patience), "key") // it has rev then
+	_, err = old.Connect().Get(testtime.Context(t), "key") // it has rev then
 	require.NoError(t, err)
-	forClients, err := c.HashKV(process.Within(t, process.Patience), upgraded.URL(), rev)
+	forClients, err := c.HashKV(testtime.Context(t), upgraded.URL(), rev)
 	require.NoError(t, err)
 
 	compacted := fmt.Sprint(forClients.CompactRevision)

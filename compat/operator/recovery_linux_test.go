@@ -18,6 +18,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var recoveryRounds = flag.Int("operator.recoveries", len(disasters),
@@ -178,7 +179,7 @@ func (r *recovery) followRefusal(m *process.Member) {
 	r.write(others...)
 	args := advised(r.t, strings.ReplaceAll(m.Out.String(), "OTHER-MEMBER", others[0].URL()),
 		"member replace")
-	cmd := exec.CommandContext(process.Within(r.t, 2*process.Patience), process.Binary, args...)
+	cmd := exec.CommandContext(testtime.Context(r.t), process.Binary, args...)
 	out := &process.Output{}
 	cmd.Stdout, cmd.Stderr = out, out
 	require.NoError(r.t, cmd.Start())
@@ -206,7 +207,7 @@ func (r *recovery) grow(m *process.Member) {
 	r.Members = []*process.Member{m}
 	for _, next := range others {
 		run(r.t, process.Binary, "member", "add", next.Name, "--peer-urls", next.PeerURL(),
-			"--endpoints", m.URL(), "--command-timeout", process.Patience.String())
+			"--endpoints", m.URL(), "--command-timeout", testtime.Patience.String())
 		r.Members = append(r.Members, next)
 		r.join(next)
 		r.write(r.Members...)

@@ -25,6 +25,7 @@ import (
 	etcds "github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/release"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var (
@@ -144,7 +145,7 @@ func (o operator) restore(from *process.Member) {
 	o.Stop() // the writers
 	ctl := func(args ...string) string {
 		return run(o.t, process.Binary, append([]string{"ctl", "--endpoints", from.URL(),
-			"--command-timeout", process.Patience.String()}, args...)...)
+			"--command-timeout", testtime.Patience.String()}, args...)...)
 	}
 	backup := filepath.Join(o.t.TempDir(), "backup.db")
 	ctl("put", "colour", "good")

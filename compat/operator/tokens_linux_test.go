@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A JWT has the claim "cairn", which 0.5.0 does not know. A program keeps its token through an
@@ -28,7 +29,7 @@ func TestAJWTOutlastsAnUpgradeAndARollback(t *testing.T) {
 	run(t, previous, "auth", "enable", "--endpoints", m.URL())
 
 	for _, next := range []string{process.Binary, previous} {
-		ctx := process.Within(t, 2*process.Patience)
+		ctx := testtime.Context(t)
 		login, err := m.Connect().Authenticate(ctx, "root", "secret")
 		require.NoError(t, err)
 		m.Stop()

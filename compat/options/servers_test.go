@@ -1,9 +1,9 @@
 package options
 
 import (
-	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -11,16 +11,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	harness "github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-const patience = time.Minute
 
 // In the inputs, CLIENT, PEER and DIR stand for two addresses and the working directory.
 const (
@@ -72,23 +71,17 @@ func run(t *testing.T, p process.Program, in input, client, peer string) (o outc
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "key"), []byte("secret"), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, configFile), []byte(fill(in.file)), 0o600))
 	args := fill(strings.Join(in.args, " "))
-	ctx, end := context.WithTimeout(t.Context(), patience)
-	defer end()
-	cmd := exec.CommandContext(ctx, p.Path, strings.Fields(args)...)
+	cmd := exec.Command(p.Path, strings.Fields(args)...)
 	cmd.Dir = dir
-	output := make(chan []byte)
-	go func() {
-		out, _ := cmd.CombinedOutput()
-		end()
-		output <- out
-	}()
+	var server harness.Server
+	require.NoError(t, server.Run(cmd))
 	url := "http://" + client
 	if strings.Contains(args, "https://") {
 		url = "https://" + client
 	}
-	o.served = awaitHealth(ctx, url)
-	end()
-	t.Logf("%s %v: %s", p.Kind, in, <-output)
+	o.served = server.Poll(t.Context(), func() error { return checkHealth(url) }) == nil
+	server.Kill()
+	t.Logf("%s %v: %s", p.Kind, in, server.Printed())
 	log, err := os.ReadFile(filepath.Join(dir, "a.log"))
 	if err != nil {
 		log, err = os.ReadFile(filepath.Join(dir, "logs", "a.log"))
@@ -112,20 +105,19 @@ func run(t *testing.T, p process.Program, in input, client, peer string) (o outc
 	return o
 }
 
-func awaitHealth(ctx context.Context, url string) bool {
-	client := http.Client{Timeout: patience, Transport: &http.Transport{
+func checkHealth(url string) error {
+	client := http.Client{Timeout: testtime.Patience, Transport: &http.Transport{
 		DisableKeepAlives: true,
 		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // for --auto-tls
 	}}
-	for ctx.Err() == nil {
-		if r, err := client.Get(url + "/health"); err == nil {
-			if _ = r.Body.Close(); r.StatusCode == http.StatusOK {
-				return true
-			}
-		}
-		time.Sleep(20 * time.Millisecond)
+	r, err := client.Get(url + "/health")
+	if err != nil {
+		return err
 	}
-	return false
+	if r.StatusCode != http.StatusOK {
+		err = errors.New(r.Status)
+	}
+	return errors.Join(err, r.Body.Close())
 }
 
 // TestServers starts both programs, for what they decide after they have read their options.
@@ -173,8 +165,7 @@ func TestServers(t *testing.T) {
 			require.NoError(t, m.Spawn())
 			t.Cleanup(func() { _ = m.Kill() })
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		defer cancel()
+		ctx := testtime.Context(t)
 		require.NoError(t, members[1].WaitReady(ctx))
 	})
 }

@@ -24,6 +24,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // pair connects a member of cairn with the ID 1 and one of etcd with the ID 2, and waits until all
@@ -38,7 +39,7 @@ func join(t *testing.T, c *cairnMember, e *etcdMember) {
 	c.t.SetPeers([]cluster.Member{{ID: 1, PeerURLs: []string{c.url}},
 		{ID: 2, PeerURLs: []string{e.url}}})
 	e.t.AddPeer(1, []string{c.url})
-	eventually(t, "active", func() bool {
+	testtime.Until(t, "active", func() bool {
 		_, ok := c.t.ActiveSince(2)
 		return ok && !e.t.ActiveSince(1).IsZero()
 	})
@@ -162,7 +163,7 @@ func TestConversation(t *testing.T) {
 		c.t.Send(ours)
 		e.t.Send(theirs)
 		want := (round + 1) * len(ours)
-		eventually(t, "all messages", func() bool {
+		testtime.Until(t, "all messages", func() bool {
 			return len(e.received()) >= want && len(c.received()) >= want
 		})
 		requireAll(t, ours, e.received()[round*len(ours):])
@@ -183,12 +184,13 @@ func TestIdle(t *testing.T) {
 	before, _ := c.t.ActiveSince(2)
 	etcdBefore := e.t.ActiveSince(1)
 	connected := time.Now() // the first dial may have come before the etcd knew this member
+	// real time: the streams are idle for at least so long.
 	time.Sleep(7 * time.Second)
 	after, ok := c.t.ActiveSince(2)
 	if !ok || after != before || e.t.ActiveSince(1) != etcdBefore {
 		t.Fatal("the connection was lost")
 	}
-	if s := c.t.Peers()[0]; s.RoundTrip <= 0 || s.ClockDifference.Abs() > patience ||
+	if s := c.t.Peers()[0]; s.RoundTrip <= 0 || s.ClockDifference.Abs() > time.Minute ||
 		s.LastErrorAt.After(connected) {
 		t.Fatalf("unexpected status of the peer: %+v", s)
 	}
@@ -211,7 +213,7 @@ func TestSnapshots(t *testing.T) {
 		_, err := w.Write(image)
 		return err
 	}, int64(len(image)))
-	eventually(t, "an answer to cairn", func() bool {
+	testtime.Until(t, "an answer to cairn", func() bool {
 		return c.look(func() bool { return len(c.sent) == 1 })
 	})
 	if c.sent[0] != nil {
@@ -231,7 +233,7 @@ func TestSnapshots(t *testing.T) {
 		_, _ = w.Write(image)
 		return errors.New("broken")
 	}, int64(len(image)))
-	eventually(t, "an answer to cairn", func() bool {
+	testtime.Until(t, "an answer to cairn", func() bool {
 		return c.look(func() bool { return len(c.sent) == 2 })
 	})
 	if c.sent[1] == nil || len(e.received()) != 1 {
@@ -240,7 +242,7 @@ func TestSnapshots(t *testing.T) {
 
 	e.t.SendSnapshot(snap.NewMessage(msg(2, 1), io.NopCloser(bytes.NewReader(image)),
 		int64(len(image))))
-	eventually(t, "an answer to etcd", func() bool {
+	testtime.Until(t, "an answer to etcd", func() bool {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		return len(e.snapshots) == 1
@@ -257,7 +259,7 @@ func TestMessagesWithoutStreams(t *testing.T) {
 	t.Run("etcd does not know cairn", func(t *testing.T) {
 		c, e := newCairnMember(t, 1), newEtcdMember(t, 2, nil)
 		c.t.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{e.url}}})
-		eventually(t, "etcd remembers who has asked", func() bool {
+		testtime.Until(t, "etcd remembers who has asked", func() bool {
 			return e.streamsEnded.Load() > 0
 		})
 		talk(t, c, e)
@@ -265,7 +267,7 @@ func TestMessagesWithoutStreams(t *testing.T) {
 	t.Run("cairn does not know etcd", func(t *testing.T) {
 		c, e := newCairnMember(t, 1), newEtcdMember(t, 2, nil)
 		e.t.AddPeer(1, []string{c.url})
-		eventually(t, "cairn remembers who has asked", func() bool {
+		testtime.Until(t, "cairn remembers who has asked", func() bool {
 			return len(c.t.Peers()) == 1 && c.t.Peers()[0].Temporary
 		})
 		talk(t, c, e)
@@ -277,7 +279,7 @@ func talk(t *testing.T, c *cairnMember, e *etcdMember) {
 	for i := range ours { // messages in separate requests may overtake each other
 		c.t.Send(ours[i : i+1])
 		e.t.Send(theirs[i : i+1])
-		eventually(t, "a message", func() bool {
+		testtime.Until(t, "a message", func() bool {
 			return len(e.received()) == i+1 && len(c.received()) == i+1
 		})
 	}
@@ -293,7 +295,7 @@ func TestRemoved(t *testing.T) {
 		e.removed[1] = true
 		e.mu.Unlock()
 		e.t.RemovePeer(1)
-		eventually(t, "cairn is told", func() bool {
+		testtime.Until(t, "cairn is told", func() bool {
 			return c.look(func() bool { return len(c.expelled) == 1 })
 		})
 	})
@@ -321,7 +323,7 @@ func TestRemoved(t *testing.T) {
 		e.removed[1] = true
 		c.t.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{e.url}}})
 		c.t.Send(conversation(1, 2)[:1])
-		eventually(t, "cairn is told", func() bool {
+		testtime.Until(t, "cairn is told", func() bool {
 			return c.look(func() bool { return len(c.expelled) == 1 })
 		})
 	})

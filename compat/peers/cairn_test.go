@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -159,16 +158,3 @@ func (m *cairnMember) HashKV(
 func (m *cairnMember) DowngradeEnabled(context.Context) (bool, error) {
 	return false, errors.New("no leader")
 }
-
-// eventually waits until f returns true.
-func eventually(tb testing.TB, what string, f func() bool) {
-	tb.Helper()
-	for deadline := time.Now().Add(patience); !f(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			tb.Fatalf("not within 10 s: %s", what)
-		}
-	}
-}
-
-// patience is how long a test waits for what must happen.
-const patience = time.Minute

@@ -19,6 +19,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const testCluster = 0xc1
@@ -76,7 +78,7 @@ func newEtcdMember(tb testing.TB, id uint64, onProcess func(*raftpb.Message)) *e
 // awaitStreams waits until four streams have opened since its last call.
 func (m *etcdMember) awaitStreams(t *testing.T) {
 	t.Helper()
-	eventually(t, "four streams", func() bool {
+	testtime.Until(t, "four streams", func() bool {
 		return m.log.FilterMessageSnippet("established TCP streaming connection").Len() >= 4
 	})
 	m.log.TakeAll()

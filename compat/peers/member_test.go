@@ -24,6 +24,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // startEtcd runs a complete etcd in this process.
@@ -50,14 +51,14 @@ func TestRequestsToEtcd(t *testing.T) {
 	e := startEtcd(t)
 	u := e.Config().ListenPeerUrls[0].String()
 	ctx := context.Background()
-	c := peer.NewClient(nil, nil, patience)
+	c := peer.NewClient(nil, nil, testtime.Patience)
 	defer c.Close()
 	id, members, err := c.Members(ctx, u)
 	if err != nil || uint64(id) != uint64(e.Server.Cluster().ID()) || len(members) != 1 ||
 		members[0].Name != "default" || members[0].PeerURLs[0] != u {
 		t.Fatal(id, members, err)
 	}
-	eventually(t, "a version", func() bool {
+	testtime.Until(t, "a version", func() bool {
 		server, agreed, err := c.Version(ctx, u)
 		return err == nil && server == version.Version && agreed == "3.7.0"
 	})
@@ -170,7 +171,7 @@ func (f *follower) run(ctx context.Context, tr *peer.Transport, applied func([]b
 // as a voter, without which nothing can be committed.
 func TestMember(t *testing.T) {
 	e := startEtcd(t)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithCancel(testtime.Context(t))
 	defer cancel()
 	f := &follower{steps: make(chan *raftpb.Message, 1000)}
 	own, set := listen(t)
@@ -202,7 +203,7 @@ func TestMember(t *testing.T) {
 		PeerURLs: []string{e.Config().ListenPeerUrls[0].String()}}})
 	go func() { done <- f.run(ctx, tr, func(b []byte) { commands <- b }) }()
 	put(20)
-	eventually(t, "a learner that has caught up", func() bool {
+	testtime.Until(t, "a learner that has caught up", func() bool {
 		_, err := e.Server.PromoteMember(ctx, uint64(f.id))
 		return err == nil
 	})
@@ -230,7 +231,7 @@ func TestMember(t *testing.T) {
 	if _, err := e.Server.RemoveMember(ctx, uint64(f.id)); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the end is told", func() bool {
+	testtime.Until(t, "the end is told", func() bool {
 		return f.look(func() bool { return len(f.expelled) == 1 })
 	})
 	cancel()

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/program"
 )
 
@@ -69,7 +68,7 @@ func Tool(name string) (path string, err error) {
 		return "", err
 	}
 	// "go tool" ignores the compiler flags in GOFLAGS, and would compile all packages again.
-	return process.Link(root, "go.etcd.io/etcd/"+name+"/v3", "GOWORK=off")
+	return program.Link(root, "go.etcd.io/etcd/"+name+"/v3", "GOWORK=off")
 }
 
 // BuildOldEtcd compiles the etcd of the previous minor version into dir.

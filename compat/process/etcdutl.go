@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/program"
 )
 
 // Etcdutl returns the program with which the operators of a minor version of etcd restore a backup.
@@ -21,5 +21,5 @@ func Etcdutl(version string) (path string, err error) {
 		return "", err
 	}
 	module := filepath.Join(root, "cmd", "etcd"+strings.ReplaceAll(version, ".", ""))
-	return process.Link(module, "go.etcd.io/etcd/etcdutl/v3", "GOWORK=off")
+	return program.Link(module, "go.etcd.io/etcd/etcdutl/v3", "GOWORK=off")
 }

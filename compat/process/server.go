@@ -20,6 +20,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Server is one server on the loopback address. Only one goroutine at a time may use it.
@@ -142,12 +143,21 @@ func (s *Server) LogFile() string { return filepath.Join(s.Dir, "log.txt") }
 // Spawn starts the process, and does not wait until it serves.
 func (s *Server) Spawn() error {
 	s.Log = s.LogFile()
-	return s.Exec(append([]string{s.Program.Path,
-		"--name", s.name, "--data-dir", s.DataDir(),
-		"--listen-client-urls", "http://" + s.Addr, "--advertise-client-urls", "http://127.0.0.1:2379",
-		"--listen-peer-urls", s.peerScheme + s.peer, "--initial-advertise-peer-urls", s.advertised,
-		"--initial-cluster", s.initial, "--log-level", "warn",
-	}, s.Args...)...)
+	member := process.Member{
+		Name:    s.name,
+		Program: s.Program.Path,
+		Dir:     s.DataDir(),
+		Client:  s.Addr,
+		Peer:    s.peer,
+		PeerTLS: s.peerScheme == "https://",
+		Server:  s.Server,
+		Flags: []string{"--advertise-client-urls", "http://127.0.0.1:2379",
+			"--initial-advertise-peer-urls", s.advertised, "--initial-cluster", s.initial,
+			"--log-level", "warn"},
+	}
+	err := member.Spawn(s.Args...)
+	s.Server = member.Server
+	return err
 }
 
 // Start starts the process, and waits until it answers a linearizable read. If it does not, the
@@ -162,7 +172,8 @@ func (s *Server) Start(ctx context.Context) error {
 	return nil
 }
 
-// WaitReady waits until the server answers a linearizable read.
+// WaitReady waits until the server answers a linearizable read. Benchmarks measure a start with it,
+// so it asks more often than testtime.Poll, and has no limit of its own.
 func (s *Server) WaitReady(ctx context.Context) error {
 	for {
 		if err := s.probe(ctx); err == nil {
@@ -186,19 +197,19 @@ func (s *Server) WaitStorageVersion(ctx context.Context) error {
 		return err
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, testtime.Patience)
 	defer cancel()
-	for {
+	return s.Poll(ctx, func() error {
 		r, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 		if err != nil {
-			return fmt.Errorf("process: %s has no storage version: %w", s.Program.Kind, err)
+			return err
 		}
 		minor := strings.TrimSuffix(r.Version, filepath.Ext(r.Version))
 		if r.StorageVersion == minor+".0" || minor == "3.4" || minor == "3.5" { // these have none
 			return nil
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return fmt.Errorf("process: %s has no storage version", s.Program.Kind)
+	})
 }
 
 // probe sends one read on a new connection. An existing connection would wait for gRPC's reconnect
@@ -242,7 +253,7 @@ func (s *Server) Kill() error {
 	return nil
 }
 
-// Stop ends the process with SIGTERM, and kills it after a minute.
+// Stop ends the process with SIGTERM, and kills it after testtime.Patience.
 func (s *Server) Stop() error {
 	s.End()
 	return nil

@@ -6,11 +6,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"go.etcd.io/etcd/tests/v3/framework/e2e"
+
+	"github.com/cairn-kv/cairn/test/program"
 )
 
 var (
@@ -21,35 +21,11 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	os.Exit(run(m))
-}
-
-// run builds the server and sets its path for the suite.
-func run(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "cairn-robustness-")
+	var err error
+	e2e.BinPath.Etcd, err = program.Cairn()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
-		return 1
+		os.Exit(1)
 	}
-	defer os.RemoveAll(dir)
-	if e2e.BinPath.Etcd = os.Getenv("CAIRN_PROGRAM"); e2e.BinPath.Etcd != "" {
-		return m.Run()
-	}
-	e2e.BinPath.Etcd = filepath.Join(dir, "cairn")
-	if err := build(filepath.Join("..", ".."), "./cmd/cairn", e2e.BinPath.Etcd); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return m.Run()
-}
-
-func build(dir, pkg, out string) error {
-	cmd := exec.Command("go", "build", "-o", out, pkg)
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the packages
-	if text, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("build %s: %w\n%s", pkg, err, text)
-	}
-	return nil
+	m.Run()
 }

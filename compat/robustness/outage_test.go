@@ -14,6 +14,8 @@ import (
 	"go.etcd.io/etcd/tests/v3/robustness/report"
 	"go.etcd.io/etcd/tests/v3/robustness/traffic"
 	"go.uber.org/zap"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // outage stops a member until the others have made twice keptEntries revisions.
@@ -80,16 +82,21 @@ func (o *outage) Inject(ctx context.Context, _ *testing.T, _ *zap.Logger,
 
 // waitForRevisions waits until a cluster has made n more revisions.
 func waitForRevisions(ctx context.Context, c *clientv3.Client, n int64) error {
-	for enough := int64(0); ; time.Sleep(10 * time.Millisecond) {
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	var enough int64
+	return testtime.Poll(ctx, func() error {
 		r, err := c.Get(ctx, "any")
 		if err != nil {
+			giveUp()
 			return fmt.Errorf("read from the remaining members: %w", err)
 		}
 		if enough == 0 {
 			enough = r.Header.Revision + n
 		}
-		if r.Header.Revision >= enough {
-			return nil
+		if r.Header.Revision < enough {
+			return fmt.Errorf("the revision is %d, and not yet %d", r.Header.Revision, enough)
 		}
-	}
+		return nil
+	})
 }

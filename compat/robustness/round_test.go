@@ -3,6 +3,7 @@ package robustness
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -31,11 +32,11 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const (
-	settle  = time.Second     // duration of the traffic before and after the failure
-	longest = 2 * time.Minute // time limit of a cluster for one round; most rounds take 5 to 15 s
+	settle = time.Second // duration of the traffic before and after the failure
 	// time limit of the suite for finding a linearization; most searches take less than 1 s
 	search = time.Minute
 )
@@ -67,8 +68,7 @@ func round(t *testing.T, s scenarios.TestScenario) {
 	lg := zaptest.NewLogger(t)
 	s.Cluster.Logger = lg
 	s.Cluster.KeepDataDir = true
-	ctx, cancel := context.WithTimeout(t.Context(), longest)
-	defer cancel()
+	ctx := testtime.Context(t)
 	cluster, err := e2e.NewEtcdProcessCluster(ctx, t, e2e.WithConfig(&s.Cluster))
 	require.NoError(t, err)
 	defer stop(t, cluster)
@@ -131,9 +131,11 @@ func play(ctx context.Context, t *testing.T, s scenarios.TestScenario,
 	var g errgroup.Group
 	g.Go(func() error {
 		defer close(injected)
+		// real time: the least duration of the traffic.
 		time.Sleep(settle)
 		// failpoint.Inject would require gRPC's health service to report SERVING at once after the
 		// failure. That of etcd always does; that of cairn waits until the member can serve.
+		// real time: a timestamp for the history.
 		r := report.FailpointInjection{Name: s.Failpoint.Name(), Start: time.Since(start)}
 		seen, err := s.Failpoint.Inject(ctx, t, s.Cluster.Logger, cluster, start, ids)
 		if err == nil {
@@ -143,7 +145,9 @@ func play(ctx context.Context, t *testing.T, s scenarios.TestScenario,
 			t.Error(err) // the other goroutines fail first
 			return err
 		}
+		// real time: a timestamp for the history.
 		fromFailure, r.End = seen, time.Since(start)
+		// real time: the least duration of the traffic.
 		time.Sleep(settle)
 		injected <- r
 		return nil
@@ -179,15 +183,17 @@ func awaitServing(ctx context.Context, cluster *e2e.EtcdProcessCluster) error {
 		if err != nil {
 			return err
 		}
-		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+		err = testtime.Poll(ctx, func() error {
 			r, err := healthpb.NewHealthClient(c.ActiveConnection()).Check(ctx,
 				&healthpb.HealthCheckRequest{})
-			if err == nil && r.Status == healthpb.HealthCheckResponse_SERVING {
-				break
+			if err == nil && r.Status != healthpb.HealthCheckResponse_SERVING {
+				return errors.New(r.Status.String())
 			}
-		}
-		if _ = c.Close(); ctx.Err() != nil {
-			return fmt.Errorf("%s does not serve: %w", m.Config().Name, ctx.Err())
+			return err
+		})
+		_ = c.Close()
+		if err != nil {
+			return fmt.Errorf("%s does not serve: %w", m.Config().Name, err)
 		}
 	}
 	return nil

@@ -2,8 +2,8 @@ package robustness
 
 import (
 	"context"
+	"errors"
 	"flag"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var sickRounds = flag.Int("sick", 0, "how many rounds with a sick member to run; they need strace")
@@ -58,12 +59,17 @@ func (s sickness) Inject(ctx context.Context, _ *testing.T, _ *zap.Logger,
 		return nil, err
 	}
 	defer undo()
-	for !strings.Contains(strings.Join(running.Lines(), ""), "sends its clients") {
-		if time.Sleep(50 * time.Millisecond); ctx.Err() != nil {
-			return nil, fmt.Errorf("the member keeps its clients: %w", ctx.Err())
+	err = testtime.Poll(ctx, func() error {
+		if !strings.Contains(strings.Join(running.Lines(), ""), "sends its clients") {
+			return errors.New("the member keeps its clients")
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	if time.Sleep(3 * time.Second); s.kind != "syncFails" {
+	time.Sleep(3 * time.Second) // real time: the fault lasts at least so long.
+	if s.kind != "syncFails" {
 		return nil, nil
 	}
 	if err := m.Wait(ctx); err != nil {

@@ -1,12 +1,14 @@
 package v2api
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // counters compares the counters of /v2/stats/store.
@@ -83,18 +85,16 @@ func (c *counters) count(q *request, a *answer, code int) {
 // check compares the changes of the counters since begin. A server notices a closed watch a moment
 // later, so check tries for a while.
 func (c *counters) check() error {
-	var err error
-	for end := time.Now().Add(callLimit); time.Now().Before(end); {
-		var a, b map[string]int64
-		if a, b, err = c.fetch(); err != nil {
+	ctx, giveUp := context.WithCancel(context.Background())
+	defer giveUp()
+	return testtime.Poll(ctx, func() error {
+		a, b, err := c.fetch()
+		if err != nil {
+			giveUp()
 			return err
 		}
-		if err = c.compare(a, b); err == nil {
-			return nil
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	return err
+		return c.compare(a, b)
+	})
 }
 
 func (c *counters) compare(a, b map[string]int64) error {

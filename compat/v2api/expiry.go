@@ -1,9 +1,12 @@
 package v2api
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // expiry tests nodes that expire. It makes nodes with times to live of one and two seconds, and at
@@ -113,21 +116,23 @@ func (r *run) endings() error {
 func (r *run) awaitIndex(want uint64) error {
 	q := &request{method: "GET", target: "/v2/keys/nothing", path: "/nothing"}
 	text := strconv.FormatUint(want, 10)
-	for limit := time.Now().Add(callLimit); ; time.Sleep(20 * time.Millisecond) {
+	ctx, giveUp := context.WithCancel(context.Background())
+	defer giveUp()
+	return testtime.Poll(ctx, func() error {
 		a, b, err := r.pair.do(q)
 		if err != nil {
+			giveUp()
 			return err
 		}
 		r.count.count(q, a, 0)
 		x, y := a.head.Get("X-Etcd-Index"), b.head.Get("X-Etcd-Index")
-		if x == text && y == text {
-			r.gen.index = want
-			return nil
+		if x != text || y != text {
+			return fmt.Errorf("etcd's index is %s and cairn's %s, not %s%s", x, y, text,
+				r.history(q))
 		}
-		if time.Now().After(limit) {
-			return fmt.Errorf("after all nodes have expired, etcd's index is %s and cairn's %s, not %s%s", x, y, text, r.history(q))
-		}
-	}
+		r.gen.index = want
+		return nil
+	})
 }
 
 // reset waits until all nodes with a short time to live have expired, without a comparison. It is

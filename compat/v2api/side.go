@@ -12,11 +12,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/compat/process"
-)
-
-const (
-	startLimit = 60 * time.Second
-	callLimit  = startLimit
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // side is one of the two servers, with one connection. Requests are written as bytes, because an
@@ -34,7 +30,7 @@ func startSide(p process.Program, dir string, args ...string) (*side, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	return &side{server: sv}, sv.Start(ctx)
 }
@@ -52,7 +48,7 @@ func (s *side) hangUp() {
 }
 
 func dial(addr string) (net.Conn, *bufio.Reader, error) {
-	d := net.Dialer{Timeout: callLimit}
+	d := net.Dialer{Timeout: testtime.Patience}
 	c, err := d.Dial("tcp", addr)
 	if err != nil {
 		return nil, nil, err
@@ -121,7 +117,7 @@ func isReset(err error) bool {
 }
 
 func (s *side) ask(q *request) (*answer, error) {
-	if err := s.conn.SetDeadline(time.Now().Add(callLimit)); err != nil {
+	if err := s.conn.SetDeadline(time.Now().Add(testtime.Patience)); err != nil {
 		return nil, err
 	}
 	if _, err := s.conn.Write(q.bytes()); err != nil {

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // watcher is a waiting request on its own connection. Its goroutine reads until the response or the
@@ -37,7 +39,7 @@ func openWatcher(addr string, q *request) (*watcher, error) {
 }
 
 func (w *watcher) begin(in *bufio.Reader, q *request) (*http.Response, error) {
-	if err := w.conn.SetDeadline(time.Now().Add(callLimit)); err != nil {
+	if err := w.conn.SetDeadline(time.Now().Add(testtime.Patience)); err != nil {
 		return nil, err
 	}
 	if _, err := w.conn.Write(q.bytes()); err != nil {

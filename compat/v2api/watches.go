@@ -1,10 +1,14 @@
 package v2api
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // watches has the open watches. Each one is open on both servers.
@@ -15,11 +19,7 @@ type watches struct {
 	compared int // number of compared events
 }
 
-const (
-	mostWatches = 12
-	// eventLimit is the longest time between the arrivals of one event from the two servers.
-	eventLimit = callLimit
-)
+const mostWatches = 12
 
 func newWatches(r *run) *watches { return &watches{r: r} }
 
@@ -88,40 +88,50 @@ func (w *watchPair) close() {
 }
 
 func (ws *watches) checkOne(w *watchPair) (ended bool, err error) {
-	for limit := time.Now().Add(eventLimit); ; {
-		x, xEnd := w.etcd.lines()
-		y, yEnd := w.cairn.lines()
-		x = ws.withoutTwice(w, x)
-		for w.compared < min(len(x), len(y)) && !w.over {
-			i := w.compared
-			if d := ws.r.bodies(w.q, x[i], y[i]); d != "" {
-				if ws.fromHistory(w, x[i], y[i]) {
-					w.over = true
-					break
-				}
-				return false, ws.failed(w, fmt.Sprintf("event %d: %s", i, d), x, y)
+	late := testtime.Poll(context.Background(), func() error {
+		ended, err = ws.compareEvents(w)
+		if errors.Is(err, errOneSideLags) {
+			return err
+		}
+		return nil
+	})
+	return ended, cmp.Or(late, err)
+}
+
+var errOneSideLags = errors.New("one server has sent more than the other")
+
+// compareEvents compares the events that have come so far.
+func (ws *watches) compareEvents(w *watchPair) (ended bool, err error) {
+	x, xEnd := w.etcd.lines()
+	y, yEnd := w.cairn.lines()
+	x = ws.withoutTwice(w, x)
+	for w.compared < min(len(x), len(y)) && !w.over {
+		i := w.compared
+		if d := ws.r.bodies(w.q, x[i], y[i]); d != "" {
+			if ws.fromHistory(w, x[i], y[i]) {
+				w.over = true
+				break
 			}
-			w.compared++
-			ws.compared++
+			return false, ws.failed(w, fmt.Sprintf("event %d: %s", i, d), x, y)
 		}
-		switch {
-		case w.over:
-			return true, nil
-		case len(x) == len(y) && xEnd == yEnd:
-			return xEnd, nil
-		case w.compared == 0 && len(y) == 0 && len(x) > 0 && ws.fromHistory(w, x[0], ""):
-			return true, nil
-		case w.q.stream && w.q.waitIndex > 0 && w.q.waitIndex <= w.index && len(x) == 1 &&
-			len(y) > 1:
-			// etcd sends no more events on such a stream (W-41).
-			ws.r.saw(goesOn)
-			return true, nil
-		case time.Now().After(limit):
-			return false, ws.failed(w, fmt.Sprintf("%d events (ended: %v), not %d (ended: %v)", len(y), yEnd, len(x),
-				xEnd), x, y)
-		}
-		time.Sleep(time.Millisecond)
+		w.compared++
+		ws.compared++
 	}
+	switch {
+	case w.over:
+		return true, nil
+	case len(x) == len(y) && xEnd == yEnd:
+		return xEnd, nil
+	case w.compared == 0 && len(y) == 0 && len(x) > 0 && ws.fromHistory(w, x[0], ""):
+		return true, nil
+	case w.q.stream && w.q.waitIndex > 0 && w.q.waitIndex <= w.index && len(x) == 1 &&
+		len(y) > 1:
+		// etcd sends no more events on such a stream (W-41).
+		ws.r.saw(goesOn)
+		return true, nil
+	}
+	counts := fmt.Sprintf("%d events (ended: %v), not %d (ended: %v)", len(y), yEnd, len(x), xEnd)
+	return false, errors.Join(errOneSideLags, ws.failed(w, counts, x, y))
 }
 
 // withoutTwice removes one of the two events that etcd sends to a stream when the node of the

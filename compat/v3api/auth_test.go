@@ -14,6 +14,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // authRun compares two servers while users, roles and permissions change, and many kinds of callers
@@ -37,7 +39,7 @@ func (r *authRun) call(who string, tokens [2]string, method string, q, resp prot
 	r.t.Helper()
 	var got [2]answer
 	for i, s := range r.sides {
-		ctx, cancel := context.WithTimeout(context.Background(), callLimit)
+		ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 		if tokens[i] != "" {
 			ctx = metadata.AppendToOutgoingContext(ctx, "token", tokens[i])
 		}
@@ -305,7 +307,7 @@ func (r *authRun) watch(who string, tokens [2]string) {
 		StartRevision: int64(r.rnd.IntN(3) - 1)}
 	var got [2]answer
 	for i, s := range r.sides {
-		ctx, cancel := context.WithTimeout(context.Background(), callLimit)
+		ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 		if tokens[i] != "" {
 			ctx = metadata.AppendToOutgoingContext(ctx, "token", tokens[i])
 		}

@@ -2,6 +2,7 @@ package v3api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -13,7 +14,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -21,7 +21,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/cairn-kv/cairn/compat/process"
-	harness "github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // uncomparedSeries are those that may change by different amounts. All others are compared.
@@ -74,7 +74,7 @@ func (m *countedMember) changes(t require.TestingT) map[string]float64 {
 
 // startCounted returns three members, the leader first.
 func startCounted(t *testing.T, p process.Program) (members []*countedMember) {
-	ctx := harness.Within(t, harness.Patience)
+	ctx := testtime.Context(t)
 	// An election would change the counts.
 	servers, err := process.NewCluster(p, tempDir(t), 3, "--election-timeout", "5000")
 	require.NoError(t, err)
@@ -155,21 +155,26 @@ func TestCountersOfEachMember(t *testing.T) {
 	var clusters [][]*countedMember
 	for _, p := range both() {
 		members := startCounted(t, p)
-		loadCounted(harness.Within(t, harness.Patience), t, members)
+		loadCounted(testtime.Context(t), t, members)
 		clusters = append(clusters, members)
 	}
 	// A follower may still apply the last entries.
-	require.EventuallyWithT(t, func(t *assert.CollectT) {
+	testtime.UntilNoError(t, "equal counters", func() error {
+		var wrong []error
 		for i, role := range []string{"leader", "first follower", "second follower"} {
 			etcd, cairn := clusters[0][i].changes(t), clusters[1][i].changes(t)
-			assert.Greater(t, etcd["etcd_mvcc_put_total"], 100.0)
+			if puts := etcd["etcd_mvcc_put_total"]; puts <= 100 {
+				return fmt.Errorf("%s: etcd has counted only %v puts", role, puts)
+			}
 			either := maps.Clone(etcd)
 			maps.Copy(either, cairn)
 			for _, name := range slices.Sorted(maps.Keys(either)) {
 				if etcd[name] != cairn[name] {
-					t.Errorf("%s: %s: etcd %v, cairn %v", role, name, etcd[name], cairn[name])
+					wrong = append(wrong, fmt.Errorf("%s: %s: etcd %v, cairn %v", role, name,
+						etcd[name], cairn[name]))
 				}
 			}
 		}
-	}, harness.Patience, 500*time.Millisecond)
+		return errors.Join(wrong...)
+	})
 }

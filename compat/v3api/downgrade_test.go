@@ -1,15 +1,14 @@
 package v3api
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestDowngrade runs a downgrade, and compares the requests that are rejected before, during and
@@ -18,8 +17,7 @@ func TestDowngrade(t *testing.T) {
 	var got [][]string
 	for _, p := range both() {
 		s := start(t, p)
-		ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
-		defer cancel()
+		ctx := testtime.Context(t)
 		m := pb.NewMaintenanceClient(s.conn)
 		var said []string
 		ask := func(a pb.DowngradeRequest_DowngradeAction, version string) {
@@ -27,16 +25,15 @@ func TestDowngrade(t *testing.T) {
 			said = append(said, fmt.Sprintf("%v %q: %q %v", a, version, r.GetVersion(), err))
 		}
 		until := func(storage string) {
-			for ctx.Err() == nil {
+			testtime.Until(t, fmt.Sprint("storage version ", storage, " of ", p.Kind), func() bool {
 				r, err := m.Status(ctx, &pb.StatusRequest{})
-				if err == nil && r.StorageVersion == storage {
-					said = append(said, fmt.Sprint(process.WithCairnsVersion(r.Version),
-						r.StorageVersion, r.DowngradeInfo))
-					return
+				if err != nil || r.StorageVersion != storage {
+					return false
 				}
-				time.Sleep(50 * time.Millisecond)
-			}
-			t.Errorf("%s: the storage version never was %s", p.Kind, storage)
+				said = append(said, fmt.Sprint(process.WithCairnsVersion(r.Version),
+					r.StorageVersion, r.DowngradeInfo))
+				return true
+			})
 		}
 		const validate, enable, undo = pb.DowngradeRequest_VALIDATE, pb.DowngradeRequest_ENABLE,
 			pb.DowngradeRequest_CANCEL

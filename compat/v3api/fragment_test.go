@@ -2,7 +2,6 @@ package v3api
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // fragmentLimit is the largest allowed response, if its watcher accepts fragments.
@@ -18,8 +18,7 @@ const fragmentLimit = 1_572_864 + 512<<10
 
 func watchOf(t *testing.T, s *side, q *pb.WatchCreateRequest) pb.Watch_WatchClient {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), callLimit)
-	t.Cleanup(cancel)
+	ctx := testtime.Context(t)
 	w, err := pb.NewWatchClient(s.conn).Watch(ctx)
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 package v3api
 
 import (
-	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -16,6 +15,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const issuerKey = "the key of an outside issuer"
@@ -52,8 +53,7 @@ func TestTokensOfAnOutsideIssuer(t *testing.T) {
 		s := start(t, p, "--bcrypt-cost", "4", "--auth-token",
 			"jwt,sign-method=HS256,priv-key="+key)
 		call := func(token, method string, q proto.Message) error {
-			ctx, cancel := context.WithTimeout(t.Context(), callLimit)
-			defer cancel()
+			ctx := testtime.Context(t)
 			ctx = metadata.AppendToOutgoingContext(ctx, "token", token)
 			return s.conn.Invoke(ctx, method, q, &emptypb.Empty{})
 		}

@@ -20,7 +20,7 @@ func TestLeaseTimeAfterCrash(t *testing.T) {
 			TTL: 30}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(3 * time.Second) // uses up some of the TTL
+		time.Sleep(3 * time.Second) // real time: it uses up some of the TTL
 		if p.Kind == process.Etcd {
 			since = time.Now()
 		}
@@ -32,6 +32,7 @@ func TestLeaseTimeAfterCrash(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		// real time: a slow machine lowers the bound by the time that it has taken.
 		if least := 29 - int64(time.Since(since)/time.Second); r.TTL < least || r.TTL > 31 {
 			t.Errorf("%s: %d s left of 30 after a restart", p.Kind, r.TTL)
 		}

@@ -1,16 +1,16 @@
 package v3api
 
 import (
-	"context"
-	"os/exec"
-	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	harness "github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestThroughProxy sends random requests to etcd, and to cairn through its gRPC proxy: with and
@@ -46,17 +46,11 @@ func throughProxy(t *testing.T, s *side, flags ...string) *grpc.ClientConn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(s.server.Program.Path, append([]string{"grpc-proxy", "start",
+	var proxy harness.Server
+	require.NoError(t, proxy.Exec(append([]string{s.server.Program.Path, "grpc-proxy", "start",
 		"--endpoints", s.server.Addr, "--listen-addr", addr, "--advertise-client-url", "",
-		"--max-send-bytes", "16000000"}, flags...)...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
+		"--max-send-bytes", "16000000"}, flags...)...))
+	t.Cleanup(proxy.Kill)
 	const most = 1<<31 - 1
 	conn, err := grpc.NewClient("passthrough:///"+addr,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -64,8 +58,7 @@ func throughProxy(t *testing.T, s *side, flags ...string) *grpc.ClientConn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
-	defer cancel()
+	ctx := testtime.Context(t)
 	_, err = pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{}, grpc.WaitForReady(true))
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const (
@@ -33,7 +35,7 @@ type step struct {
 	method string
 	req    any // a message or an encoded one
 	resp   proto.Message
-	wait   time.Duration // 0 stands for callLimit
+	wait   time.Duration // least time that the call must stay in its queue; 0 if it must return
 }
 
 // recipeScript sets a lease in every call, because servers choose different ones.
@@ -99,13 +101,24 @@ func recipeScript() []step {
 			&v3electionpb.LeaderResponse{}, 0}, all)
 }
 
-func (s *side) step(st step) string {
-	wait := st.wait
-	if wait == 0 {
-		wait = callLimit
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), wait)
+func (s *side) step(t *testing.T, st step) string {
+	ctx, cancel := context.WithCancel(testtime.Context(t))
 	defer cancel()
+	if st.wait == 0 {
+		return s.callRecipe(ctx, st)
+	}
+
+	before := s.countKeys(t)
+	result := make(chan string, 1)
+	go func() { result <- s.callRecipe(ctx, st) }()
+	testtime.Until(t, "the key of the call", func() bool { return s.countKeys(t) > before })
+	time.Sleep(st.wait) // real time: the call may not return, however long this takes.
+	cancel()
+	testtime.Until(t, "the removal of the key", func() bool { return s.countKeys(t) == before })
+	return <-result
+}
+
+func (s *side) callRecipe(ctx context.Context, st step) string {
 	resp := proto.Clone(st.resp)
 	var err error
 	if st.method == observeMethod {
@@ -122,7 +135,7 @@ func (s *side) step(st step) string {
 	}
 	if err != nil {
 		code, text := status.Code(err), failed(err).err.Message()
-		if code == codes.Internal || code == codes.DeadlineExceeded {
+		if code == codes.Internal {
 			text = "" // a text of the gRPC library
 		}
 		return fmt.Sprintf("error %s %q", code, text)
@@ -135,18 +148,9 @@ func (s *side) step(st step) string {
 func TestRecipes(t *testing.T) {
 	e, c := start(t, etcdProgram), start(t, cairnProgram)
 	for i, st := range recipeScript() {
-		before := e.countKeys(t)
-		want, got := e.step(st), c.step(st)
+		want, got := e.step(t, st), c.step(t, st)
 		if want != got {
 			t.Errorf("#%d %s %v\n    etcd:  %.300s\n    cairn: %.300s", i, st.method, st.req, want, got)
-		}
-		for end := time.Now().Add(callLimit); st.wait > 0; time.Sleep(10 * time.Millisecond) {
-			if e.countKeys(t) == before && c.countKeys(t) == before {
-				break
-			}
-			if time.Now().After(end) {
-				t.Fatalf("#%d: the key of the cancelled call stays", i)
-			}
 		}
 	}
 }

@@ -1,12 +1,15 @@
 package v3api
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // run compares two servers with one sequence of requests.
@@ -71,15 +74,15 @@ func (r *run) step() error {
 		}
 	}
 	var a, b answer
-	for end := time.Now().Add(callLimit); ; {
+	_ = testtime.Poll(context.Background(), func() error { // a lasting difference is reported below
 		a, b = r.both(o)
 		// A compaction continues after its response, and a hash may depend on its progress.
-		if o.method != hashKV || time.Now().After(end) || same(o, a, b, r.forget) ||
+		if o.method != hashKV || same(o, a, b, r.forget) ||
 			r.knows(&difference{op: o, etcd: a, cairn: b, crashed: r.crashed}) != "" {
-			break
+			return nil
 		}
-		time.Sleep(50 * time.Millisecond)
-	}
+		return errors.New("the hashes differ")
+	})
 	r.note(o, a)
 	if !same(o, a, b, r.forget) {
 		r.report(difference{index: r.index, op: o, etcd: a, cairn: b, crashed: r.crashed})

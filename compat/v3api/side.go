@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // side is one of the two servers, with a connection.
@@ -26,8 +26,6 @@ type side struct {
 	// revision of the last response instead of the present one.
 	proxied bool
 }
-
-const startLimit = 60 * time.Second
 
 func startSide(p process.Program, dir string, args ...string) (*side, error) {
 	sv, err := process.New(p, dir, args...)
@@ -42,7 +40,7 @@ func startSide(p process.Program, dir string, args ...string) (*side, error) {
 }
 
 func (s *side) start() (err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	if err := s.server.Start(ctx); err != nil {
 		return err
@@ -59,7 +57,7 @@ func (s *side) crash() error {
 // commitAndCrash leaves etcd nothing to apply again after the crash. etcd commits its database
 // before it computes a hash.
 func (s *side) commitAndCrash() error {
-	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	_, err := pb.NewMaintenanceClient(s.conn).Hash(ctx, &pb.HashRequest{})
 	return errors.Join(err, s.crash())
@@ -114,12 +112,9 @@ func (rawCodec) Marshal(v any) ([]byte, error) {
 
 func (rawCodec) Unmarshal(b []byte, v any) error { return proto.Unmarshal(b, v.(proto.Message)) }
 
-// callLimit is the time limit of one request. A server that exceeds it has failed.
-const callLimit = startLimit
-
 // do sends the request and waits for the whole response.
 func (s *side) do(o *op, req any) answer {
-	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	switch o.method {
 	case rangeStream:

@@ -10,10 +10,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
-)
 
-// watchLimit is the time limit for an expected response.
-const watchLimit = callLimit
+	"github.com/cairn-kv/cairn/test/testtime"
+)
 
 // streamPair has one stream on each server. Both get the same requests.
 type streamPair struct {
@@ -108,7 +107,7 @@ func (p *streamPair) create(q *pb.WatchCreateRequest, compactedAt int64) (*watch
 	}
 	var got [2]*pb.WatchResponse
 	for i, s := range []*watchStream{p.etcd, p.cairn} {
-		if !s.await(watchLimit, func() bool { return len(s.created) > n }) {
+		if !s.await(testtime.Patience, func() bool { return len(s.created) > n }) {
 			return nil, fmt.Errorf("golden: %s: no answer (%d is etcd)", text(q), i)
 		}
 		s.mu.Lock()
@@ -192,7 +191,7 @@ func (w *watches) settleAll(rev int64) error {
 	}
 	for i, side := range []*watcher{x.etcd, x.cairn} {
 		s := []*watchStream{w.all.etcd, w.all.cairn}[i]
-		if !s.await(watchLimit, func() bool {
+		if !s.await(testtime.Patience, func() bool {
 			return max(side.last, known) >= rev || len(s.faults) > 0
 		}) {
 			return fmt.Errorf("golden: the watcher of all keys (%d: 0 etcd, 1 cairn) is at %d, not at %d", i, side.last, rev)
@@ -251,7 +250,7 @@ func (w *watches) settleOne(p *streamPair, x *watcherPair) error {
 	for i, s := range []*watchStream{p.etcd, p.cairn} {
 		side := []*watcher{x.etcd, x.cairn}[i]
 		name := []string{"etcd", "cairn"}[i]
-		ok := s.await(watchLimit, func() bool {
+		ok := s.await(testtime.Patience, func() bool {
 			return len(side.events) >= want && (side.canceled != nil) == x.compacted ||
 				len(s.faults) > 0
 		})

@@ -9,6 +9,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const (
@@ -108,7 +110,7 @@ func (r *run) cancelWatch(p *streamPair) error {
 	}
 	for i, s := range []*watchStream{p.etcd, p.cairn} {
 		side := []*watcher{x.etcd, x.cairn}[i]
-		if !s.await(watchLimit, func() bool {
+		if !s.await(testtime.Patience, func() bool {
 			return side.canceled != ends[i] || len(s.faults) > 0
 		}) {
 			return fmt.Errorf("golden: no answer to the cancel of watcher %d (%d: 0 etcd, 1 cairn)", x.id, i)
@@ -167,7 +169,7 @@ func (r *run) progress(p *streamPair) error {
 		ProgressRequest: &pb.WatchProgressRequest{}}}
 	was := [2]int{len(p.etcd.progress), len(p.cairn.progress)}
 	var came [2]bool
-	end := time.Now().Add(watchLimit)
+	end := time.Now().Add(testtime.Patience)
 	for try := 0; time.Now().Before(end) && !(came[0] && came[1]); try++ {
 		if silent && try == 2 {
 			break

@@ -3,14 +3,15 @@ package process
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/child"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Server is the process of any server. Its methods return errors, so benchmarks can use it, too.
@@ -46,6 +47,23 @@ func (s *Server) Run(cmd *exec.Cmd) error {
 	})
 }
 
+// Poll is testtime.Poll, but it gives up when the process has ended. Its error has the last output.
+func (s *Server) Poll(ctx context.Context, check func() error) error {
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	err := testtime.Poll(ctx, func() error {
+		if !s.Running() {
+			giveUp()
+			return errors.New("the process has ended")
+		}
+		return check()
+	})
+	if err != nil {
+		return fmt.Errorf("%w\n%s", err, s.LogTail())
+	}
+	return nil
+}
+
 func withoutProxies() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(strings.ToLower(v), "=")
@@ -56,9 +74,9 @@ func withoutProxies() []string {
 // Pid returns the process ID.
 func (s *Server) Pid() int { return s.Cmd.Process.Pid }
 
-// End ends the process with SIGTERM, and kills it after a minute.
+// End ends the process with SIGTERM, and kills it after testtime.Patience.
 func (s *Server) End() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	s.Terminate(ctx)
 }

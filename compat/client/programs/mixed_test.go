@@ -18,6 +18,7 @@ import (
 	recipe "github.com/cairn-kv/cairn/client/experimental/recipes"
 	"github.com/cairn-kv/cairn/client/leasing"
 	"github.com/cairn-kv/cairn/client/naming/endpoints"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // pair returns a client of each kind for one server, and a context with a limit.
@@ -27,8 +28,7 @@ func pair(t *testing.T) (context.Context, *client.Client, *clientv3.Client) {
 		Logger: zap.NewNop()})
 	require.NoError(t, err)
 	t.Cleanup(func() { theirs.Close() })
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	t.Cleanup(cancel)
+	ctx := testtime.Context(t)
 	return ctx, s.Client(), theirs
 }
 
@@ -94,10 +94,10 @@ func TestRecipesOfBothClients(t *testing.T) {
 	require.NoError(t, reader.RLock())
 	locked := make(chan error, 1)
 	go func() { locked <- writer.Lock() }()
-	require.Eventually(t, func() bool { // the writer waits
+	testtime.Until(t, "the writer in the queue", func() bool {
 		waiting, err := c.Get(ctx, "file/write/", client.WithPrefix())
 		return err == nil && len(waiting.Kvs) == 1
-	}, limit, 1e6)
+	})
 	require.Empty(t, locked)
 	require.NoError(t, reader.RUnlock())
 	require.NoError(t, <-locked)

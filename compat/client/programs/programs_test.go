@@ -2,13 +2,11 @@ package programs
 
 import (
 	"bytes"
-	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -16,9 +14,8 @@ import (
 
 	theirs "github.com/cairn-kv/cairn/compat/client/programs/etcd"
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-const limit = time.Minute
 
 // mainFile runs the program that its arguments name.
 const mainFile = `package main
@@ -73,8 +70,7 @@ func compareOnEtcd(t *testing.T, ours string) {
 		s, err := process.New(program, t.TempDir())
 		require.NoError(t, err)
 		s.Args = []string{"--advertise-client-urls", "http://" + s.Addr} // for Client.Sync
-		ctx, cancel := context.WithTimeout(t.Context(), limit)
-		defer cancel()
+		ctx := testtime.Context(t)
 		require.NoError(t, s.Start(ctx))
 		t.Cleanup(func() { _ = s.Kill() })
 		require.NoError(t, s.WaitStorageVersion(ctx))
@@ -86,8 +82,7 @@ func compare(t *testing.T, ours string, start func(t *testing.T) (endpoint strin
 	for name := range theirs.All {
 		t.Run(name, func(t *testing.T) {
 			var a, b bytes.Buffer
-			ctx, cancel := context.WithTimeout(t.Context(), limit)
-			defer cancel()
+			ctx := testtime.Context(t)
 			errA := theirs.All[name](ctx, start(t), &a)
 			cmd := exec.CommandContext(ctx, ours, name, start(t))
 			cmd.Stdout, cmd.Stderr = &b, t.Output()

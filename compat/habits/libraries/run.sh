@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Runs the tested client libraries beside concurrent writers and through cuts, as root on Debian.
-# CAIRN_PROGRAM and ETCD_PROGRAM name the servers: ".ci/run libraries" builds them.
+# CAIRN_BIN and ETCD_PROGRAM name the servers: ".ci/run libraries" builds them.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 # shellcheck source=/dev/null
 . test/e2e/packages.sh
-: "${CAIRN_PROGRAM:?}" "${ETCD_PROGRAM:?}"
+: "${CAIRN_BIN:?}" "${ETCD_PROGRAM:?}"
 need iproute2 python3-etcd3 python3-etcd3gw python3-etcd
 
 work=$(mktemp -d)

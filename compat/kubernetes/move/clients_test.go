@@ -16,6 +16,8 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/tools/cache"
 	toolswatch "k8s.io/client-go/tools/watch"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // clients create, change, delete and list objects all the time.
@@ -41,6 +43,7 @@ func (c *clients) write(ctx context.Context, objects dynamic.ResourceInterface, 
 			if o = c.change(objects, o, count); o == nil {
 				return
 			}
+			// real time: the pace of the load.
 			time.Sleep(10 * time.Millisecond) // about what a busy controller does
 		}
 		if i%3 == 0 && !c.delete(objects, o) {
@@ -152,16 +155,18 @@ func (c *clients) list(ctx context.Context, objects dynamic.ResourceInterface) {
 			}
 		}
 		c.mu.Unlock()
+		// real time: the pace of the load.
 		time.Sleep(50 * time.Millisecond)
 	}
 }
 
 // call makes one call, which client-go repeats if the API server asks for that.
 func (c *clients) call(what any, f func(context.Context) error) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 	defer cancel()
 	begin := time.Now()
 	err := f(ctx)
+	// real time: a figure for the report.
 	took := time.Since(begin)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -236,16 +241,17 @@ func (w *watcher) fail(err error) {
 }
 
 // until waits until the watcher has an event, and returns all events up to it.
-func (w *watcher) until(last event) ([]event, error) {
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+func (w *watcher) until(last event) (got []event, err error) {
+	_ = testtime.Poll(context.Background(), func() error { // the caller reports what is missing
 		w.mu.Lock()
-		got, err := w.got, w.err
-		w.mu.Unlock()
-		if err != nil || len(got) > 0 && got[len(got)-1].name == last.name ||
-			time.Now().After(deadline) {
-			return got, err
+		defer w.mu.Unlock()
+		got, err = w.got, w.err
+		if err != nil || (len(got) > 0 && got[len(got)-1].name == last.name) {
+			return nil
 		}
-	}
+		return errors.New("the last event is missing")
+	})
+	return got, err
 }
 
 func countOf(o *unstructured.Unstructured) int64 {

@@ -2,7 +2,6 @@ package move
 
 import (
 	"context"
-	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,10 +12,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-// patience is how long a step may take on a busy machine.
-const patience = time.Minute
 
 // cluster has three members. Their addresses for clients never change, because API servers know
 // them from their command line.
@@ -56,11 +53,7 @@ func (c *cluster) endpoints() string {
 	return strings.Join(out, ",")
 }
 
-func (c *cluster) ctx() context.Context {
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
-	c.t.Cleanup(cancel)
-	return ctx
-}
+func (c *cluster) ctx() context.Context { return testtime.Context(c.t) }
 
 // next returns a member that still runs another program. The leader is the last one, because an
 // etcd that hands leadership over loses writes which other members have just sent to it.
@@ -154,20 +147,8 @@ func (c *cluster) ask(m *process.Server, f func(context.Context, *grpc.ClientCon
 	conn, err := m.Dial()
 	check(c.t, err)
 	defer conn.Close()
-	ctx := c.ctx()
-	for {
-		one, cancel := context.WithTimeout(ctx, 5*time.Second)
-		err := f(one, conn)
-		cancel()
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			c.t.Fatal(errors.Join(err, ctx.Err()))
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+	call := func(ctx context.Context) error { return f(ctx, conn) }
+	testtime.UntilNoError(c.t, "a successful call", testtime.Attempts(5*time.Second, call))
 }
 
 func check(t *testing.T, err error) {

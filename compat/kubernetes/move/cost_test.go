@@ -33,6 +33,7 @@ func TestCost(t *testing.T) {
 			work()
 			after, err := store.CPU()
 			check(t, err)
+			// real time: a figure for the report.
 			t.Logf("%.2f s, CPU time of the store %v", time.Since(began).Seconds(), after-before)
 		}
 
@@ -65,6 +66,7 @@ func TestCost(t *testing.T) {
 		check(t, store.Kill())
 		began := time.Now()
 		check(t, store.Start(t.Context()))
+		// real time: a figure for the report.
 		t.Logf("%s answers %.2f s after its restart", program.Kind, time.Since(began).Seconds())
 		t.Run(string(program.Kind)+" first list", func(t *testing.T) {
 			measure(t, func() {

@@ -24,6 +24,7 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var (
@@ -57,14 +58,10 @@ func TestMove(t *testing.T) {
 	}
 
 	var none *unstructured.UnstructuredList
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		// The other API server has to notice the new kind first.
-		if none, err = objects(direct).List(t.Context(), metav1.ListOptions{}); err == nil {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	testtime.UntilNoError(t, "the new kind at the other API server", func() error {
+		none, err = objects(direct).List(t.Context(), metav1.ListOptions{})
+		return err
+	})
 	begin := none.GetResourceVersion()
 	watchers := []*watcher{
 		watchFrom(t, "watch, cached", objects(cached), begin),
@@ -87,6 +84,7 @@ func TestMove(t *testing.T) {
 		defer func() {
 			calls, slowest, failed := c.take()
 			t.Logf("%-26s %6.1f s, %5d calls, the slowest took %4d ms, %d failed", name,
+				// real time: a figure for the report.
 				time.Since(start).Seconds(), calls, slowest.Milliseconds(), len(failed))
 			for _, err := range failed[:min(len(failed), 10)] {
 				t.Errorf("a call failed: %v", err)
@@ -94,6 +92,7 @@ func TestMove(t *testing.T) {
 		}()
 		f()
 	}
+	// real time: the least duration of the load between two steps.
 	rest := func() { time.Sleep(3 * time.Second) }
 	step("etcd "+*version, rest)
 	for i := range store.members {

@@ -4,6 +4,7 @@ module github.com/cairn-kv/cairn/compat/kubernetes/restore
 go 1.26.0
 
 require (
+	github.com/cairn-kv/cairn v0.0.0-00010101000000-000000000000
 	github.com/cairn-kv/cairn/compat v0.0.0-00010101000000-000000000000
 	go.etcd.io/etcd/client/v3 v3.7.5
 	k8s.io/apimachinery v0.37.2
@@ -11,7 +12,6 @@ require (
 )
 
 require (
-	github.com/cairn-kv/cairn v0.0.0-00010101000000-000000000000 // indirect
 	github.com/coreos/go-semver v0.3.1 // indirect
 	github.com/coreos/go-systemd/v22 v22.7.0 // indirect
 	github.com/davecgh/go-spew v1.1.2-0.20180830191138-d8f796af33cc // indirect

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -20,6 +19,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // keys shows each key as an object, with revisions as resource versions, as an API server does.
@@ -70,18 +70,13 @@ func (k keys) Watch(o meta.ListOptions) (watch.Interface, error) {
 }
 
 func TestAnInformerFollowsARestore(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
+	ctx := testtime.Context(t)
 	must := func(detail any, err error) {
 		if t.Helper(); err != nil {
 			t.Fatalf("%v: %s", err, detail)
 		}
 	}
-	await := func(what string, done func() bool) {
-		for ; !done(); time.Sleep(20 * time.Millisecond) {
-			must(what, ctx.Err())
-		}
-	}
+
 	cairn, err := process.BuildCairn(t.TempDir())
 	must("build", err)
 	archive := t.TempDir()
@@ -89,7 +84,7 @@ func TestAnInformerFollowsARestore(t *testing.T) {
 	must("server", err)
 	must("start", s.Start(ctx))
 	defer func() { _ = s.Kill() }()
-	await("a base", func() bool {
+	testtime.Until(t, "a base", func() bool {
 		done, _ := filepath.Glob(archive + "/*/base/*/done")
 		return len(done) > 0
 	})
@@ -99,7 +94,7 @@ func TestAnInformerFollowsARestore(t *testing.T) {
 	informer := cache.NewSharedInformer(keys{ctx, c}, &meta.PartialObjectMetadata{}, 0)
 	go informer.RunWithContext(ctx)
 	shows := func(want ...string) {
-		await(fmt.Sprint("the objects ", want), func() bool {
+		testtime.Until(t, fmt.Sprint("the objects ", want), func() bool {
 			var got []string
 			for _, o := range informer.GetStore().List() {
 				got = append(got,
