@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The environment of all steps, and the commands that take more than one line.
-# shellcheck disable=SC2154 # runner.sh sets $work
+# shellcheck disable=SC2154 # runner.sh sets $work and $fresh
 
 # shellcheck source=/dev/null
 . test/e2e/packages.sh
@@ -10,17 +10,46 @@ export CGO_ENABLED=0 # as in the packages. Only the race detector and the step c
 # The linker is faster with fewer collections, and tests need no information for a debugger.
 GOFLAGS="$(go env GOFLAGS) '-toolexec=env GOGC=400' -ldflags=-w"
 GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false -vet=off" # the step lint runs vet
-GOFLAGS="$GOFLAGS -timeout=30m" # on shared cores, a healthy package can exceed Go's 10 minutes
+# Equal sources give an equal program at each commit and in each clone, which all share one cache.
+GOFLAGS="$GOFLAGS -trimpath -buildvcs=false"
+GOFLAGS="$GOFLAGS -timeout=60m" # it ends a test that hangs, and checks no speed
 export CGO_CFLAGS=-O0 # nearly all C is a compressor of Pebble that cairn does not use
-# Go's cache of results does not notice a change of the server outside the module of a test.
+# Go's cache of results does not see what a child process reads. with_test_cache turns it on.
 export GOFLAGS="$GOFLAGS -count=1"
-# The gate tests the programs of this tree, with its own numbers of rounds.
-unset CAIRN_BIN CAIRN_PROGRAM ETCD_PROGRAM CAIRN_MATRIX ROUNDS TESTS JOBS LINT_BASE
+# The steps test the programs of this tree, with their own tools and numbers of rounds.
+unset CAIRN_BIN CAIRN_PROGRAM ETCD_PROGRAM CAIRN_MATRIX ROUNDS TESTS JOBS LINT_BASE MANUALS EXCEPT \
+	SERVER DIST GO HELM KUBERNETES WEED CHROMIUM KEYS
+
+# build_program prepares what all steps read, and prints the path of the program under test.
+build_program() {
+	{
+		# The linter and the tests of upgrades need the released commits.
+		if [ "$(git rev-parse --is-shallow-repository)" = true ]; then git fetch --unshallow; fi
+		[ console/node_modules/.package-lock.json -nt console/package-lock.json ] ||
+			npm ci --prefix console --ignore-scripts --no-audit --no-fund
+		make -s build STAMP=-w # the stamp of the commit would change the program each time
+	} >&2
+	echo bin/cairn
+}
+
+# list_tools prints a line for each tool that a step can use, with its version.
+list_tools() {
+	go env GOVERSION GOOS GOARCH GOFLAGS GOEXPERIMENT
+	node --version
+	uname -r
+	dpkg-query --show
+	find "${XDG_CACHE_HOME:-$HOME/.cache}/cairn" -maxdepth 4 -path '*/conda-meta/*.json' \
+		-printf '%P\n' 2>/dev/null || true # a step may delete a temporary folder there meanwhile
+}
 
 # Each of these functions prepares something, and then runs its arguments.
 
+with_test_cache() {
+	[ -n "$fresh" ] || GOFLAGS=${GOFLAGS/ -count=1/}
+	"$@"
+}
+
 with_cairn() {
-	once cairn make -s build
 	export CAIRN_BIN=$PWD/bin/cairn CAIRN_PROGRAM=$PWD/bin/cairn
 	"$@"
 }
@@ -38,7 +67,50 @@ with_debian() { # 'PACKAGE...' COMMAND...
 	"${@:2}"
 }
 
+# The runner ends the loops with their step. If the runner is killed, they end by themselves.
+with_busy_loops() {
+	for _ in 1 2; do
+		timeout --foreground 3h sh -c 'while :; do :; done' &
+	done
+	"$@"
+}
+
 # Steps with more than one command.
+
+# named_tests MODULE PACKAGE TEST... fails if a test does not exist, which "go test -run" accepts.
+named_tests() {
+	local name pattern log=$work/named.$BASHPID
+	pattern=$(printf '^%s$|' "${@:3}")
+	go test -C "$1" -tags e2e -v "$2" -run "${pattern%|}" | tee "$log"
+	for name in "${@:3}"; do
+		grep -qF -- "--- PASS: $name" "$log" || die "$2 has not run $name: correct the name in .ci"
+	done
+}
+
+smoke() { # one test of each kind that needs real processes
+	local last
+	last=$(grep -oE '"[0-9a-f]{8}"' test/release/release.go | tail -n 1 | tr -d '"')
+	named_tests . ./test/e2e/single TestNoAcknowledgedWriteIsLost TestStopUnderLoad
+	named_tests . ./test/e2e/cluster TestLeaderIsKilledUnderLoad TestRestoreOfThreeMembers
+	named_tests . ./test/e2e/security TestPasswordAndCertificate TestSecretWithOwnCertificates
+	named_tests . ./test/release "TestStoredDataOpens/$last" TestProgramsKeepWorking
+	with_etcd named_tests compat ./v3api TestRandomRequests
+	with_etcd named_tests compat ./mixed TestCairnJoinsEtcd
+}
+
+process_tests() { # all that need no faults of the kernel
+	local status=0
+	need rsync iproute2
+	one_package_at_a_time
+	test/e2e/run.sh || status=1
+	with_etcd go test -C compat ./... || status=1
+	return $status
+}
+
+runner() {
+	.ci/runner_test.sh
+	tools/release_test.sh
+}
 
 web() {
 	go test -C docs/site ./... # checks all links of the site
@@ -70,7 +142,7 @@ compat() { # the packages that have no step of their own
 	packages=$(go list -C compat ./... |
 		grep -vE '/compat/(mixed|files|etcdctl|operator|connections|habits)$')
 	# shellcheck disable=SC2086 # a list of words
-	go test -C compat -timeout 30m $packages
+	go test -C compat $packages
 }
 
 yardsticks() { # the comparisons with the versions of etcd that most users have

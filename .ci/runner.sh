@@ -1,27 +1,40 @@
 # shellcheck shell=bash
-# Runs steps side by side, goes on after a failure, and remembers what has passed on which tree.
+# Runs steps in two lanes, goes on after a failure, and prints each time against its budget.
 # .ci/run declares the steps, and runner_test.sh tests this file with fake ones.
 
-lanes=${LANES:-2} # how many steps run at once
-results=bin/ci    # git ignores it, so a new clone has no results
-declare -a steps=() rows=()
-declare -A job_of=() when_of=() command_of=() least_of=() seed_of=() running=()
-failed=0 resume='' deadline='' stream='' state='' logs='' work=''
+shopt -s inherit_errexit
+# shellcheck source=results.sh
+. "$(dirname "${BASH_SOURCE[0]}")/results.sh"
 
-# step JOB NAME WHEN COMMAND... declares a step. WHEN is one of:
+logs=bin/ci
+declare -a steps=() rows=()
+declare -A suite_of=() lane_of=() budget_of=() files_of=() command_of=() seed_of=() running=()
+failed=0 unfinished=0 fresh='' deadline='' stream='' work='' current_suite='' total_budget=-
+given_seed=${SEED:-}
+
+# suite NAME [MINUTES] begins the steps of a command, with the budget of one run.
+suite() {
+	current_suite=$1
+	[ $# = 1 ] || budget_of[$1]=$(($2 * 60))
+}
+
+# step NAME LANE MINUTES 'FILES' COMMAND... declares a step. A lane runs one step at a time:
 #
-#   always   the plain run and "all" have it
-#   plain    only the plain run has it, because "all" has a larger step with the same tests
-#   all      only "all" has it
-#   named    it runs only by its name
-#   quiet    the same, and also by the name of its job. No other step runs beside it
-#   SECONDS  it is a round of the search, reads $SEED, and needs about so much time
+#   real    for tests of processes. Go runs two of them at once, and compiles only between packages
+#   idle    for work without a real clock. It gets only the processor time that "real" leaves
+#   alone   takes both lanes, for tests that have a real clock and need all processors
+#
+# MINUTES is the budget, in real time beside the other lane, on two cores with a filled build cache.
+# FILES are git's patterns for the step's own tests and files. With "-", no result is stored.
 step() {
-	[ -z "${job_of[$2]:-}" ] || die "two steps have the name $2"
-	steps+=("$2")
-	job_of[$2]=$1 when_of[$2]=$3
-	[[ $3 != [0-9]* ]] || when_of[$2]=search least_of[$2]=$3
-	printf -v "command_of[$2]" '%q ' "${@:4}"
+	[ -z "${suite_of[$1]:-}" ] || die "two steps have the name $1"
+	[[ $2 =~ ^(real|idle|alone)$ ]] || die "the step $1 needs the lane real, idle or alone"
+	steps+=("$1")
+	suite_of[$1]=$current_suite
+	lane_of[$1]=$2
+	budget_of[$1]=$(($3 * 60))
+	files_of[$1]=$4
+	printf -v "command_of[$1]" '%q ' "${@:5}"
 }
 
 die() {
@@ -38,50 +51,69 @@ once() (
 	touch "$work/$1.done"
 )
 
-# steps_of WHEN [JOB] prints the names of the steps. WHEN is a regular expression.
+# steps_of SUITE prints the names of its steps. A release has those of a change, too.
 steps_of() {
 	local name
+	[ "$1" != release ] || steps_of change
 	for name in "${steps[@]}"; do
-		if [[ ${when_of[$name]} =~ ^($1)$ && ${2:-${job_of[$name]}} == "${job_of[$name]}" ]]; then
-			echo "$name"
-		fi
+		if [ "${suite_of[$name]}" = "$1" ]; then echo "$name"; fi
 	done
 }
 
-# expand WORD prints the steps that a word of the command line stands for.
-expand() {
-	case $1 in
-	plain) steps_of 'always|plain' ;;
-	all) steps_of 'always|all' ;;
-	*) if [ -n "${job_of[$1]:-}" ]; then echo "$1"; else steps_of 'always|all|quiet' "$1"; fi ;;
-	esac
+# check_budgets refuses a table in which the steps of a lane exceed the budget of their suite.
+check_budgets() {
+	local suite lane name sum
+	for suite in change release nightly; do
+		for lane in real idle; do
+			sum=0
+			for name in $(steps_of $suite); do
+				if [[ ${lane_of[$name]} =~ $lane|alone ]]; then sum=$((sum + ${budget_of[$name]})); fi
+			done
+			[ $sum -le "${budget_of[$suite]}" ] || die "the lane $lane of $suite needs $((sum / 60))" \
+				"minutes, which exceeds its budget: shorten a step, or move it to a later suite"
+		done
+	done
 }
 
-# tree_state names all that decides a result: the commit, each file that git does not ignore, and
-# Go with its flags. It uses a new index, because git trusts the times and marks in the usual one.
-tree_state() {
-	local -x GIT_INDEX_FILE=$work/index.$BASHPID
-	local tree
-	rm -f "$GIT_INDEX_FILE"
-	git read-tree HEAD && git add --all && tree=$(git write-tree) || return
-	echo "$(git rev-parse --short=12 HEAD)-$({ echo "$tree" &&
-		go env GOVERSION GOOS GOARCH GOFLAGS GOEXPERIMENT; } | sha256sum | cut -c 1-16)"
+# table_line STEP LANE SECONDS BUDGET CPU RESULT marks a slow step, which does not fail: the
+# machine may be slow.
+table_line() {
+	local mark=''
+	if [[ $3$4 =~ ^[0-9]+$ ]] && [ "$3" -gt "$4" ]; then mark=' (OVER BUDGET)'; fi
+	printf '%-26s %-5s %7s %7s %7s  %s%s\n' "$@" "$mark"
 }
 
 # row ID RESULT [SECONDS CPU] adds a line to the table.
 row() {
-	rows+=("$(printf '%-8s %-26s %7s %7s  %s' "${job_of[${1%%.*}]}" "$1" "${3:--}" "${4:--}" "$2")")
+	local name=${1%%.*}
+	rows+=("$(table_line "$1" "${lane_of[$name]}" "${3:--}" "${budget_of[$name]}" "${4:--}" "$2")")
 }
+
+print_table() {
+	echo
+	table_line step lane seconds budget cpu result
+	[ ${#rows[@]} = 0 ] || printf '%s\n' "${rows[@]}" | sort -sb -k 2,2
+	table_line "in all" '' $SECONDS "$total_budget" '' "at commit ${commit:0:12}"
+}
+
+one_package_at_a_time() { export GOFLAGS="${GOFLAGS:-} -p=1 -parallel=2"; }
 
 perform() (
 	set -euo pipefail
+	case ${lane_of[$1]} in
+	real) one_package_at_a_time ;;
+	idle) chrt --idle --pid 0 $BASHPID ;;
+	esac
 	eval "${command_of[$1]}"
 )
 
-# begin ID starts a step in a process group of its own. ID is its name, or NAME.SEED in a search.
+# begin NAME starts a step in a process group of its own. Its ID is NAME, or NAME.SEED in a search.
 begin() {
-	local id=$1 name=${1%%.*}
-	rm -f "$logs/$id.passed"
+	local id=$1 name=$1
+	if [ "${suite_of[$name]}" = search ]; then
+		id=$name.${given_seed:-$SRANDOM}
+		seed_of[$id]=${id#*.}
+	fi
 	: >"$logs/$id.log"
 	echo "=== $id begins"
 	set -m
@@ -114,7 +146,7 @@ end_group() {
 
 # finish ID [WHY] reports a step that has ended, or ends it for the given reason.
 finish() {
-	local id=$1 result=${2:-} status=1 real='' user=0 system=0
+	local id=$1 name=${1%%.*} result=${2:-} status=1 real='' user=0 system=0
 	end_group "${running[$id]}"
 	wait "${running[$id]}" 2>/dev/null || true
 	unset "running[$id]"
@@ -128,12 +160,12 @@ finish() {
 	fi
 	# A test may have failed before its step was ended.
 	if [ -n "$result" ] && grep -qE '^ *(--- FAIL|panic: )' "$logs/$id.log"; then result=''; fi
-	if [ -z "$result" ] && [ "$status" = 0 ]; then
-		result=passed$(failed_before "$id")
-		if [ -z "${seed_of[$id]:-}" ] && [ "$(tree_state)" = "$state" ]; then
-			echo "$real $((user + system))" >"$logs/$id.passed"
-		fi
-	elif [ -z "$result" ]; then
+	if [ -n "$result" ]; then
+		[ -n "${seed_of[$id]:-}" ] || unfinished=$((unfinished + 1))
+	elif [ "$status" = 0 ]; then
+		result=passed$(failed_before "$name")
+		store_pass "$name" "$real $((user + system))"
+	else
 		failed=1
 		keep_failure "$id"
 	fi
@@ -141,39 +173,124 @@ finish() {
 	row "$id" "$result" "$real" $((user + system))
 }
 
-# failed_before ID tells of a flaky step: one that has passed and failed on the same tree.
-failed_before() { [ ! -e "$logs/$1.failed" ] || echo ", but has failed before: $logs/$1.failed"; }
-
-# keep_failure ID saves the log of a step where no later run replaces it, and sets $result.
+# keep_failure ID saves the log of a step where no later pass replaces it, and sets $result.
 keep_failure() {
 	local kept=$logs/$1.failed repeat=".ci/run ${1%%.*}"
 	if [ -n "${seed_of[$1]:-}" ]; then
-		mkdir -p "$results/findings"
-		kept=$results/findings/$1.log repeat="SEED=${seed_of[$1]} $repeat"
+		mkdir -p "$logs/findings"
+		kept=$logs/findings/$1.log
+		repeat="SEED=${seed_of[$1]} $repeat"
 	fi
-	{ echo "At commit ${state%-*}: $repeat" && cat "$logs/$1.log"; } >>"$kept"
+	{ echo "At commit ${commit:0:12}: $repeat" && cat "$logs/$1.log"; } >"$kept"
+	store_failure "${1%%.*}" "$kept"
 	result="FAILED: see $kept. To repeat: $repeat"
 }
 
-# wait_for N returns when at most N steps run.
-wait_for() {
+# await_step returns when a step has ended, or if none runs.
+await_step() {
 	local id
-	while [ ${#running[@]} -gt "$1" ]; do
-		sleep 0.2
+	while [ ${#running[@]} != 0 ]; do
 		for id in "${!running[@]}"; do
 			if ! kill -0 "${running[$id]}" 2>/dev/null; then
 				finish "$id"
+				return
 			elif [ -n "$deadline" ] && [ $SECONDS -ge "$deadline" ]; then
 				finish "$id" "unfinished: the time is over"
+				return
 			fi
 		done
+		sleep 0.2
 	done
 }
 
-print_table() {
-	printf '\n%-8s %-26s %7s %7s  %s\n' job step seconds cpu result
-	[ ${#rows[@]} = 0 ] || printf '%s\n' "${rows[@]}" | sort -s -k 1,1
-	printf '%-35s %7s\n' "in all, at commit ${state%-*}" $SECONDS
+has_free_lane() { # NAME
+	local id
+	for id in "${!running[@]}"; do
+		[[ ${lane_of[$1]}-${lane_of[${id%%.*}]} =~ real-idle|idle-real ]] || return 1
+	done
+}
+
+has_time() { [ -z "$deadline" ] || [ $((SECONDS + ${budget_of[$1]})) -lt "$deadline" ]; }
+
+# run_steps NAME... runs each step once. A step begins only if it has the time to end.
+run_steps() {
+	local name waiting
+	while [ $# != 0 ] || [ ${#running[@]} != 0 ]; do
+		waiting=()
+		for name; do
+			if ! has_time "$name"; then
+				unfinished=$((unfinished + 1))
+				row "$name" "unfinished: the time is too short for it"
+			elif has_free_lane "$name"; then
+				begin "$name"
+			else
+				waiting+=("$name")
+			fi
+		done
+		set -- "${waiting[@]}"
+		await_step
+	done
+}
+
+# run_missing NAME... runs the steps that have no stored pass.
+run_missing() {
+	local name times missing=()
+	for name; do
+		if [ -z "$fresh" ] && times=$(stored_times "$name"); then
+			note_commit "$name"
+			row "$name" "passed in an earlier run$(failed_before "$name")" "${times% *}" "${times#* }"
+		else
+			missing+=("$name")
+		fi
+	done
+	run_steps "${missing[@]}"
+}
+
+# run_due COMMIT runs the nightly steps that a release after that commit still needs.
+run_due() {
+	local name passed_at due=()
+	for name in $(steps_of nightly); do
+		if passed_at=$(passed_since "$1" "$name"); then
+			row "$name" "passed at commit ${passed_at:0:12}"
+		else
+			due+=("$name")
+		fi
+	done
+	run_missing "${due[@]}"
+}
+
+# search runs rounds with new seeds until the time is over. Each lane takes its rounds in turn, in
+# a random order, so that short searches differ.
+search() {
+	local name queue waiting begun
+	given_seed=''
+	mapfile -t queue < <(steps_of search | shuf)
+	while :; do
+		waiting=()
+		begun=()
+		for name in "${queue[@]}"; do
+			if has_time "$name" && has_free_lane "$name"; then
+				begin "$name"
+				begun+=("$name")
+			else
+				waiting+=("$name")
+			fi
+		done
+		queue=("${waiting[@]}" "${begun[@]}")
+		[ ${#running[@]} != 0 ] || break
+		await_step
+	done
+}
+
+# set_deadline END takes minutes, or a time within the next 24 hours, such as 06:00.
+set_deadline() {
+	if [[ $1 =~ ^[1-9][0-9]*$ ]]; then
+		deadline=$((SECONDS + $1 * 60))
+	elif [[ $1 =~ ^([01]?[0-9]|2[0-3]):[0-5][0-9]$ ]]; then
+		deadline=$((SECONDS + ($(date -d "$1" +%s) - EPOCHSECONDS + 86400) % 86400))
+	else
+		die "give the end as minutes or as a time, as in: .ci/run search 30, or .ci/run nightly 06:00"
+	fi
 }
 
 interrupted() {
@@ -186,102 +303,94 @@ interrupted() {
 }
 
 prepare() {
+	local name
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
 	trap interrupted INT TERM HUP
-	state=$(tree_state)
-	logs=$results/$state
 	mkdir -p "$logs"
-	touch "$logs"
-	find "$results" -mindepth 1 -maxdepth 1 ! -name findings -mtime +7 -exec rm -rf {} +
+	find "$logs" -mindepth 1 -maxdepth 1 ! -name findings -mtime +7 -exec rm -rf {} +
+
+	read_inputs
+	for name in "${steps[@]}"; do
+		keeps_results "$name" || continue
+		own_key "$name" >/dev/null || die "correct the files of the step $name in .ci/run"
+	done
 }
 
-# gate WORD... runs each step that the words stand for, once.
-gate() {
-	local word name id real cpu chosen=() found=()
+report() {
+	print_table
+	if [ $failed != 0 ]; then
+		echo "FAILED. Repair the cause. Make each finding of the search a test with a fixed seed"
+		exit 1
+	elif ! tree_is_unchanged; then
+		echo "FAILED: the tree has changed during the run, so these results are not about it"
+		git status --short
+		exit 1
+	elif [[ ${rows[*]} != *" passed"* ]]; then
+		die "No step has ended. Give the run more time"
+	elif [ $unfinished != 0 ]; then
+		echo "STOPPED: nothing has failed. The next run begins with the $unfinished unfinished steps"
+	else
+		echo PASSED
+	fi
+}
+
+# run_named WORD... runs steps by their names, or by the name of their suite.
+run_named() {
+	local word name found chosen=()
 	for word; do
-		mapfile -t found < <(expand "$word")
-		[ ${#found[@]} != 0 ] || die "there is no job or step \"$word\". To see all: .ci/run list"
-		for name in "${found[@]}"; do
+		found=$word
+		[ -n "${suite_of[$word]:-}" ] || found=$(steps_of "$word")
+		[ -n "$found" ] || die "there is no step \"$word\". To see all: .ci/run list"
+		for name in $found; do
 			[[ " ${chosen[*]} " == *" $name "* ]] || chosen+=("$name")
 		done
 	done
 	[ ${#chosen[@]} != 1 ] || stream=1
 	prepare
-	for name in "${chosen[@]}"; do
-		id=$name
-		if [ "${when_of[$name]}" = search ]; then
-			id=$name.${SEED:-$SRANDOM}
-			seed_of[$id]=${id#*.}
-		elif [ -n "$resume" ] && [ -s "$logs/$id.passed" ]; then
-			read -r real cpu <"$logs/$id.passed"
-			row "$id" "passed in an earlier run$(failed_before "$id")" "$real" "$cpu"
-			continue
-		fi
-		if [ "${when_of[$name]}" = quiet ]; then wait_for 0; else wait_for $((lanes - 1)); fi
-		begin "$id"
-		if [ "${when_of[$name]}" = quiet ]; then wait_for 0; fi
-	done
-	wait_for 0
-	print_table
-	if [ "$(tree_state)" != "$state" ]; then
-		echo "FAILED: the tree has changed during the run, so these results are not about it"
-		git status --short
-		exit 1
-	fi
-	[ $failed = 0 ] || { echo "FAILED. To run only what has not passed: .ci/run --resume $*" && exit 1; }
-	echo PASSED
+	run_steps "${chosen[@]}"
 }
 
-# search SECONDS runs rounds with new seeds until the time is over. One lane repeats the first round
-# that is declared. The other lanes take the other rounds in turn, in a random order, so that short
-# searches differ. A round begins only if it has the time to end.
-search() {
-	local name id first queue=() others=()
-	mapfile -t others < <(steps_of search)
-	first=${others[0]} others=("${others[@]:1}")
-	prepare
-	deadline=$((SECONDS + $1))
-	while :; do
-		wait_for $((lanes - 1))
-		name=$first
-		if [[ " ${!running[*]}" == *" $first."* ]] || ! fits "$first"; then
-			[ ${#queue[@]} != 0 ] || mapfile -t queue < <(shuf -e "${others[@]}")
-			name=''
-			for id in "${queue[@]}" "${others[@]}" "$first"; do
-				queue=("${queue[@]:1}")
-				if fits "$id"; then name=$id && break; fi
-			done
-		fi
-		[ -n "$name" ] || break
-		id=$name.$SRANDOM
-		seed_of[$id]=${id#*.}
-		begin "$id"
-	done
-	wait_for 0
-	print_table
-	[ $failed = 0 ] || { echo "FAILED. Make each finding a test with a fixed seed" && exit 1; }
-	[[ ${rows[*]} == *" passed"* ]] || die "No round has ended. Give the search more time"
-	echo "PASSED: the rounds that have ended have found nothing"
-}
-
-fits() { [ $((SECONDS + ${least_of[$1]})) -lt "$deadline" ]; }
-
+# shellcheck disable=SC2046 # the names of steps are single words
 main() {
 	local name
-	if [ "${1:-}" = --resume ]; then resume=1 && shift; fi
-	[[ $lanes =~ ^[1-9][0-9]*$ ]] || die "LANES must be a number from 1 on"
-	case ${1:-} in
-	list)
+	check_budgets
+	if [ "${1:-}" = --fresh ]; then
+		fresh=1
+		shift
+	fi
+	[ $# != 0 ] || set -- change
+
+	case $1/$# in
+	list/1)
 		for name in "${steps[@]}"; do
-			printf '%-8s %-18s %s\n' "${job_of[$name]}" "$name" "${when_of[$name]}"
-		done | sort -s -k 1,1
+			printf '%-8s %-18s %-5s %3s minutes\n' "${suite_of[$name]}" "$name" "${lane_of[$name]}" \
+				$((${budget_of[$name]} / 60))
+		done
+		return
 		;;
-	search)
-		[[ $# = 2 && $2 =~ ^([1-9][0-9]*)(s?)$ ]] || die "give the minutes, as in: .ci/run search 30"
-		if [ -n "${BASH_REMATCH[2]}" ]; then search "${BASH_REMATCH[1]}"; else search $(($2 * 60)); fi
+	change/1 | release/1)
+		total_budget=${budget_of[$1]}
+		prepare
+		run_missing $(steps_of "$1")
 		;;
-	"") gate plain ;;
-	*) gate "$@" ;;
+	nightly/[12])
+		[ $# = 1 ] || set_deadline "$2"
+		prepare
+		run_missing $(oldest_first $(steps_of nightly))
+		[ $# = 2 ] || set_deadline 60
+		search
+		;;
+	nightly-since/2) # for tools/release.sh
+		prepare
+		run_due "$2"
+		;;
+	search/[12])
+		set_deadline "${2:-}"
+		prepare
+		search
+		;;
+	*) run_named "$@" ;;
 	esac
+	report
 }

@@ -1,44 +1,67 @@
 #!/usr/bin/env bash
-# Tests runner.sh with fake steps, in a small repository.
+# Tests runner.sh and results.sh with fake steps, in a small repository.
 set -euo pipefail
-runner=$(cd "$(dirname "$0")" && pwd)/runner.sh
+CI_DIR=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
-export TRACE=$dir/trace
-unset LANES SEED GOFLAGS
+export CI_DIR TRACE=$dir/trace XDG_CACHE_HOME=$dir/cache
+unset SEED GOFLAGS
 git init -q "$dir/repo"
 cd "$dir/repo"
 commit() { git add -A && git -c user.name=t -c user.email=t@localhost commit -qm x --allow-empty; }
 
 echo /bin/ >.gitignore
-echo one >source
-cp "$runner" .
+mkdir tests
+touch source harness guide.md tests/{broken,small,large,other,first,second}
+echo 'go 1' >"$TRACE.tools"
 cat >run <<'END'
 #!/usr/bin/env bash
 set -euo pipefail
-. ./runner.sh
+. "$CI_DIR/runner.sh"
+private_files=('*.md' tests source)
+build_program() { [ -z "${BAD_SOURCE:-}" ]; sed '/^#/d' source >bin/program; echo bin/program; }
+list_tools() { cat "$TRACE.tools"; }
 note() { echo "$1" >>"$TRACE" && echo "output of $1"; }
 built() { once build note build; note "$1"; }
 breaks() { note breaks; [ -e "$TRACE.repaired" ] | cat; note after; }
 bad_build() { once bad breaks; note used; }
 hangs() { sleep 600 & echo $! >"$TRACE.pid"; wait; }
 meets() { touch "$TRACE.$1"; until [ -e "$TRACE.$2" ]; do sleep 0.1; done; }
-finds() { note "seed $SEED"; sleep 0.5; [ "$SEED" = 7 ]; }
-step a broken always breaks
-step a small plain built small
-step a large all built large
-step b other always built other
-step b writes named cp run source
-step b hangs named hangs
-step b left named meets left right
-step b right named meets right left
-step b user1 named bad_build
-step b user2 named bad_build
-step c timed quiet note timed
-step s steady 1 sleep 0.5
-step s finds 1 finds
-step s slow 1000 note slow
-[ -z "${HANG:-}" ] || step s endless 1 hangs
+finds() { note "seed $SEED"; [ "$SEED" = 7 ]; }
+holds() { for lane; do mkdir "$TRACE.$lane"; done; sleep 0.3; rmdir "${@/#/$TRACE.}"; }
+at_night() { note "$1"; [ "${FAIL:-}" != "$1" ]; [ "${HANG:-}" != "$1" ] || hangs; }
+# The runner's clock jumps by an hour when a step hangs, and when the search has made a finding.
+sleep() {
+	command sleep "${1/0.2/0.02}"
+	if [ -s "$TRACE.pid" ] || [ -d bin/ci/findings ]; then SECONDS=$((SECONDS + 3600)); fi
+}
+suite change 2
+step broken real 1 tests/broken breaks
+step small real "${MINUTES:-1}" tests/small built small ${ARGUMENT:-}
+step other idle 1 tests/other built other
+suite release 3
+step large real 1 tests/large built large
+suite nightly 12
+step first real 1 tests/first at_night first
+step second real 10 tests/second at_night second
+suite search
+[ -z "${SEARCH:-}" ] || step finds real 1 - finds
+step slow idle 1000 - note slow
+suite named
+step writes real 1 - cp run harness
+step hangs real 1 - hangs
+step left real 1 - meets left right
+step right idle 1 - meets right left
+step user1 real 1 - bad_build
+step user2 idle 1 - bad_build
+step late real 0 - sleep 1.1
+step policy idle 1 - bash -c 'chrt --pid $$'
+suite lanes
+for n in 1 2; do
+	step real$n real 1 - holds real
+	step alone$n alone 1 - holds real idle
+	step idle$n idle 1 - holds idle
+done
 main "$@"
 END
 chmod +x run
@@ -59,77 +82,136 @@ runs() {
 	[[ $trace =~ ^$2$ ]] || fail "these have run: $trace"
 }
 prints() { grep -qE -- "$1" "$dir/out" || fail "no line matches $1"; }
-ended() { [[ $(cut -d ' ' -f 3 "/proc/$(<"$TRACE.pid")/stat" 2>/dev/null) =~ ^Z?$ ]] || fail "it runs"; }
+ended() {
+	[[ $(cut -d ' ' -f 3 "/proc/$(<"$TRACE.pid")/stat" 2>/dev/null) =~ ^Z?$ ]] || fail "it runs"
+	rm "$TRACE.pid"
+}
 
 # A failure ends its step at once, also within a function or a pipe. The other steps go on.
 runs 1 'breaks build other small'
-prints '^a +broken +[0-9]+ +[0-9]+ +FAILED.*To repeat: .ci/run broken$'
-prints '^b +other +[0-9]+ +[0-9]+ +passed$'
+prints '^broken +real +[0-9]+ +60 +[0-9]+ +FAILED.*To repeat: .ci/run broken'
+prints '^other +idle +[0-9]+ +60 +[0-9]+ +passed'
+prints '^in all +[0-9]+ +120 '
 prints '^output of small$'
 runs 1 'breaks breaks' user1 user2
-runs 1 'breaks build large other' all b large
-runs 0 'build small' small
+runs 1 'breaks build large' release
+runs 0 'build small' small small
 prints '^output of small$'
-runs 0 timed c
-runs 0 '' left right
 runs 2 '' small nonsense
+BAD_SOURCE=1 runs 1 ''
 
-# Only --resume uses earlier results, and only good ones. A pass does not hide an earlier failure.
-runs 1 'breaks' --resume
-prints '^b +other .*passed in an earlier run$'
+# The two lanes run side by side, with one step each. Budgets must add up, and fail no step.
+runs 0 '' left right
+runs 0 '' lanes
+runs 0 '' late policy
+prints '^late .*passed \(OVER BUDGET\)$'
+prints SCHED_IDLE
+MINUTES=2 runs 2 ''
+prints 'the lane real of change needs 3 minutes'
+
+# Only a pass is used again. It does not hide an earlier failure, and a later failure ends it.
 touch "$TRACE.repaired"
-runs 0 'after breaks' --resume
+runs 0 'after breaks'
+prints '^other .*passed in an earlier run'
 prints 'broken .*passed, but has failed before'
-runs 0 '' --resume
+runs 0 ''
 prints 'broken .*has failed before'
-everything='after breaks build other small'
-runs 0 "$everything"
 rm "$TRACE.repaired"
 runs 1 breaks broken
-runs 1 breaks --resume
+runs 1 breaks
 touch "$TRACE.repaired"
+everything='after breaks build other small'
+runs 0 "$everything" --fresh
 
-# No change of the tree stays hidden.
-git update-index --assume-unchanged source
-echo two >source
-runs 0 "$everything" --resume
-git update-index --no-assume-unchanged source
-touch new
-runs 0 "$everything" --resume
+# A result outlives what cannot change it, and holds in another clone.
+echo more >>guide.md
+echo more >>tests/large
+echo '# a comment' >>source
+echo 'jq 1' >>"$TRACE.tools"
 commit
-runs 0 "$everything" --resume
-GOFLAGS=-short runs 0 "$everything" --resume
-runs 1 '' --resume other writes
+git clone -q . ../clone
+(cd ../clone && runs 0 '')
+
+# Each kind of input repeats a step: program, own file, command, shared file, new file and tool.
+echo more >>source
+runs 0 "$everything"
+echo more >>tests/small
+runs 0 'build small'
+ARGUMENT=-long runs 0 'build small'
+git update-index --assume-unchanged harness
+echo more >>harness
+runs 0 "$everything"
+git update-index --no-assume-unchanged harness
+touch new
+runs 0 "$everything"
+sed -i 's/go 1/go 2/' "$TRACE.tools"
+runs 0 "$everything"
+commit
+rm tests/large
+runs 2 ''
+prints 'correct the files of the step large'
+git checkout -q tests
+
+# A pass does not count if the tree has changed meanwhile.
+echo more >>tests/small
+runs 1 'build small' writes small
 prints 'the tree has changed'
-git checkout -q source
-runs 1 '' --resume writes
-git checkout -q source
+git checkout -q harness
+runs 0 'build small'
 
 # An interrupt ends all processes of a step, and keeps what has passed.
-commit
 for signal in INT TERM; do
-	rm -f "$TRACE.pid"
+	echo more >>source
 	# A command in the background ignores SIGINT, and so do all its children, perhaps this test.
-	LANES=1 env --default-signal=INT ./run other hangs small >"$dir/out" 2>&1 &
+	env --default-signal=INT ./run small hangs broken >"$dir/out" 2>&1 &
 	until [ -s "$TRACE.pid" ]; do sleep 0.1; done
 	kill -$signal $!
 	if wait $!; then fail "an interrupted run has passed"; fi
-	prints '^b +hangs .*interrupted$'
+	prints '^hangs .*interrupted'
 	ended
+	runs 0 'after breaks build other'
 done
-runs 0 'build small' --resume other small
 
-# The search has new seeds, keeps its findings and its time, and is never resumed.
-runs 1 'seed [0-9]+( seed [0-9]+)*' search 5s
+# A night stops at its time. The next one goes on there, also with a new program.
+commit
+released=$(git rev-parse HEAD)
+runs 0 first nightly "$(date -d '9 minutes' +%H:%M)"
+prints '^second .*the time is too short'
+prints '^STOPPED'
+HANG=second runs 0 second nightly 30
+prints '^second .*the time is over'
+ended
+echo more >>source
+runs 0 'first second' nightly
+[ "$(head -n 1 "$TRACE")" = second ] || fail "the night has begun at its start"
+runs 0 '' nightly
+
+# A release needs a pass of each nightly step at a commit of its branch after the last release.
+next_commit() { echo "$SRANDOM" >>source && commit; }
+next_commit
+runs 0 'first second' nightly-since "$released"
+next_commit
+runs 0 '' nightly-since "$released"
+echo more >>tests/second
+commit
+runs 0 second nightly-since "$released"
+FAIL=first runs 1 first first
+echo uncommitted >>source
+runs 0 first first
+git checkout -q source
+runs 0 first nightly-since "$released"
+git reset -q --soft "$released"
+next_commit
+runs 0 'first second' nightly-since "$released"
+
+# The search has new seeds, and keeps its findings and its time. It is a part of each night.
+export SEARCH=1
+SEED=7 runs 1 'seed [0-9]+( seed [0-9]+)*' nightly 30
 seed=$(sed -n '1s/seed //p' "$TRACE")
 prints "FAILED: see bin/ci/findings/finds.$seed.log. To repeat: SEED=$seed .ci/run finds"
 grep -q "output of seed $seed" "bin/ci/findings/finds.$seed.log" || fail "the finding is lost"
 SEED=$seed runs 1 "seed $seed" finds
 SEED=7 runs 0 'seed 7' finds
-SEED=7 runs 0 'seed 7' --resume finds
-HANG=1 LANES=3 runs 1 '.*' search 5s
-prints 'endless.* unfinished: the time is over'
-ended
-runs 2 '' search 1s
+runs 2 '' search 1
 runs 2 '' search soon
 echo "ok  	.ci/runner.sh"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Usage: make release VERSION=0.4.0 [CHECKS=plain] [PLATFORMS=linux/amd64]
+# Usage: make release VERSION=0.4.0 [PLATFORMS=linux/amd64]
 #
-# Makes a release of the current commit: see CONTRIBUTING.md. It works in a temporary working
-# tree, so the branch and the tags change only when all steps have passed. It pushes nothing.
+# Makes a release of the current commit: see CONTRIBUTING.md. It works in a working tree of its
+# own, so the branch and the tags change only when all steps have passed. It pushes nothing.
+# Another attempt repeats only the checks that have no stored result.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -14,8 +15,7 @@ step() { printf '\n=== release: %s\n' "$*"; }
 
 version=${VERSION:-}
 version=${version#v}
-read -ra checks <<<"${CHECKS:-all}"
-unset VERSION CHECKS MAKEFLAGS CAIRN_BIN CAIRN_PROGRAM # the checks build their own program
+unset VERSION MAKEFLAGS MANUALS GO CAIRN_BIN CAIRN_PROGRAM # nothing outside may narrow a check
 list=test/release/release.go
 number='(0|[1-9][0-9]*)'
 [[ $version =~ ^$number\.$number\.$number$ ]] ||
@@ -30,11 +30,24 @@ awk '/^## / { inside = $2 == "Unreleased"; next } inside && NF { n++ } END { exi
 	CHANGELOG.md || fail "describe the release under \"## Unreleased\" in CHANGELOG.md"
 [ ! -e dist ] || [ -f dist/SHA256SUMS ] || fail "dist has other files than packages: move it away"
 
+# The tree stays after a failure, because it has the logs. Its path is the same for each attempt,
+# because the caches of the linter and of Go's tests depend on it.
 root=$PWD
-work=$(mktemp -d)
-trap 'cd "$root"; git worktree remove --force "$work/cairn"; rm -rf "$work"' EXIT
-git worktree add --quiet --detach "$work/cairn"
-cd "$work/cairn"
+work=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/release
+mkdir -p "${work%/*}"
+exec 8>"$work.lock"
+flock --nonblock 8 || fail "another release runs on this machine: wait for its end"
+rm -rf "$work"
+git worktree add --quiet --force --detach "$work"
+cd "$work"
+
+check() {
+	.ci/run "$@" 8>&- || fail "the logs are in $work/bin/ci. Repair the cause, and release again"
+}
+
+# The new version changes the chart and the changelog, which would repeat each step that reads them.
+step "nightly steps since $last"
+check nightly-since "$(grep -F "{\"$last\", " $list | cut -d '"' -f 4)"
 
 set_version() {
 	sed -i "s/^const Version = .*/const Version = \"$1\"/" internal/base/buildinfo/buildinfo.go
@@ -48,7 +61,7 @@ git commit --quiet --all --message "release: $version"
 commit=$(git rev-parse HEAD)
 
 step "checks"
-.ci/run "${checks[@]}"
+check release
 
 step "packages"
 [ -z "$(git status --porcelain)" ] || fail "the checks have changed files: $(git status --short)"
@@ -68,6 +81,8 @@ git -C "$root" merge --quiet --ff-only "$(git rev-parse HEAD)" ||
 git tag --annotate --message "cairn $version" "v$version" "$commit"
 rm -rf "$root/dist"
 mv dist "$root/dist"
+cd "$root"
+git worktree remove --force "$work"
 step "$version is ready"
 echo "On a quiet machine with the internet, run: .ci/run bench vulnerabilities"
 echo "Then publish the files in dist, and run: git push --follow-tags"

@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# Tests release.sh with the real runner and fake steps, in a small repository.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+export TRACE=$dir/trace XDG_CACHE_HOME=$dir/cache
+export GIT_{AUTHOR,COMMITTER}_NAME=t GIT_{AUTHOR,COMMITTER}_EMAIL=t@localhost
+git init -q "$dir/repo"
+cp --parents .gitignore .ci/{runner,results}.sh tools/release.sh deploy/helm/cairn/Chart.yaml \
+	internal/base/buildinfo/buildinfo.go "$dir/repo"
+cd "$dir/repo"
+git commit -qm first --allow-empty
+
+mkdir -p test/release
+printf '\t{"0.1.0", "%.8s"},\n' "$(git rev-parse HEAD)" >test/release/release.go
+printf '## Unreleased\n\nA change.\n' >CHANGELOG.md
+printf 'dist:\n\tmkdir dist\nfixtures records promises:\n' >Makefile
+cat >.ci/run <<'END'
+#!/usr/bin/env bash
+set -euo pipefail
+. .ci/runner.sh
+private_files=('*.md' deploy)
+build_program() { echo internal/base/buildinfo/buildinfo.go; }
+list_tools() { echo go; }
+note() { echo "$1" >>"$TRACE"; [ "$1" != "$FAIL" ]; }
+suite change 1
+step short real 1 Makefile note short
+suite release 2
+step long real 1 Makefile note long
+suite nightly 1
+step chart real 1 deploy note chart
+main "$@"
+END
+chmod +x .ci/run
+git add --all
+git commit -qm second
+
+expect() { # WHAT WANTED GOT
+	[ "$2" != "$3" ] || return 0
+	cat "$dir/out"
+	echo "FAIL: $1 is \"$3\", and not \"$2\""
+	exit 1
+}
+
+attempt() { # FAILING_STEP STEPS_THAT_RUN
+	local status=0 before
+	before=$(git show-ref)
+	: >"$TRACE"
+	FAIL=$1 VERSION=0.2.0 CHECKS=short tools/release.sh >"$dir/out" 2>&1 || status=$?
+	expect "the list of steps" "$2" "$(paste -sd ' ' "$TRACE")"
+	if [ "$1" = none ]; then
+		expect "the status" 0 $status
+	else
+		expect "the status" 1 $status
+		expect "the list of branches and tags" "$before" "$(git show-ref)"
+		test -s "$dir/cache/cairn/release/bin/ci/$1.failed"
+	fi
+}
+
+attempt chart chart
+attempt long 'chart short long'
+echo 'Another line.' >>CHANGELOG.md
+git commit -qam third
+attempt none long
+expect "the tagged commit" "release: 0.2.0" "$(git log -1 --format=%s v0.2.0)"
+expect "the parent of the branch" "$(git rev-parse 'v0.2.0^{}')" "$(git rev-parse HEAD^)"
+expect "the number of working trees" 1 "$(git worktree list | wc -l)"
+echo "ok  	tools/release.sh"
