@@ -1,5 +1,6 @@
-# Each change gets the plain .ci/run. Each night, every job of .ci/run gets its own machine, and so
-# does the search. The job bench needs a quiet machine, which a shared one is not.
+# Each change gets .ci/run. Each night, ".ci/run release" and ".ci/run nightly" get a machine each.
+# A hosted job ends after six hours, so the nightly steps stop before that, and go on the next night.
+# ".ci/run bench" needs a quiet machine, which a shared one is not.
 name: ci
 
 on:
@@ -22,32 +23,16 @@ defaults:
     shell: bash
 
 jobs:
-  list:
-    runs-on: ubuntu-24.04
-    outputs:
-      jobs: ${{ steps.list.outputs.jobs }}
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      - id: list
-        run: |
-          case $GITHUB_EVENT_NAME in
-          push | pull_request) jobs='["plain"]' ;;
-          *) jobs=$(.ci/run list | awk '$3 == "all" || $3 == "always" { print $1 }' | uniq |
-            jq -Rnc '[inputs, "vulnerabilities", "search 120"]') ;;
-          esac
-          echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
-
   run:
     name: ${{ matrix.job }}
-    needs: list
     strategy:
       fail-fast: false
       matrix:
-        job: ${{ fromJSON(needs.list.outputs.jobs) }}
+        job: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
+          && '["change"]' || '["release", "nightly 330", "vulnerabilities"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
     container:
       image: golang:1.26-bookworm
       # The tests make network namespaces and mounts, and keep data in /dev/shm.
@@ -64,12 +49,26 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - uses: actions/cache/restore@v4
+        with:
+          path: |
+            ~/.cache/cairn/results
+            ~/.cache/go-build
+          key: ${{ matrix.job }}-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: ${{ matrix.job }}-
       - env:
           JOB: ${{ matrix.job }}
         run: |
           git config --global --add safe.directory "$PWD"
           read -ra words <<<"$JOB"
           .ci/run "${words[@]}"
+      - if: always() # a failed run has results, too
+        uses: actions/cache/save@v4
+        with:
+          path: |
+            ~/.cache/cairn/results
+            ~/.cache/go-build
+          key: ${{ matrix.job }}-${{ github.run_id }}-${{ github.run_attempt }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
