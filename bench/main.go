@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"regexp"
 	"runtime/debug"
 	"syscall"
@@ -138,12 +137,12 @@ func withPrograms(r *measure.Run, dir string, f func() error) (err error) {
 	defer os.RemoveAll(r.Dir)
 	debug.SetGCPercent(400) // the client shares the processors
 	if !r.NeedsEtcd() {
-		if r.Cairn, err = process.BuildCairn(filepath.Join(r.Dir, "bin")); err != nil {
+		if r.Cairn, err = process.BuildCairn(); err != nil {
 			return err
 		}
 		return f()
 	}
-	etcd, cairn, err := process.Build(filepath.Join(r.Dir, "bin"))
+	etcd, cairn, err := process.Build()
 	if err != nil {
 		return err
 	}

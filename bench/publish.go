@@ -80,8 +80,8 @@ func publishCommand() (command string, err error) {
 			err = fmt.Errorf("bench: -publish takes only -dir, -rounds and -keys, not -%s", f.Name)
 		}
 	})
-	if os.Getenv("CAIRN_PROGRAM") != "" {
-		err = errors.New("bench: -publish measures this tree: unset CAIRN_PROGRAM")
+	if os.Getenv("CAIRN_PROGRAM") != "" || os.Getenv("CAIRN_BIN") != "" {
+		err = errors.New("bench: -publish measures this tree: unset CAIRN_PROGRAM and CAIRN_BIN")
 	}
 	return command, err
 }

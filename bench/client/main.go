@@ -68,7 +68,7 @@ func run() error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	program, err := process.BuildCairn(dir)
+	program, err := process.BuildCairn()
 	if err != nil {
 		return err
 	}

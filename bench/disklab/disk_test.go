@@ -18,7 +18,7 @@ var lab *Lab
 
 func TestMain(m *testing.M) {
 	var err error
-	lab, err = Enter(func(string) error { return nil })
+	lab, err = Enter(func() error { return nil })
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -51,9 +51,9 @@ var holderInput io.WriteCloser
 // Enter starts this program again with its own mounts and network, serves its disks, and exits with
 // it. In that second process, Enter returns the lab.
 //
-// prepare runs only in the first process, which has the machine's network. It can build programs
-// into a temporary directory, and set variables for the second process.
-func Enter(prepare func(dir string) error) (*Lab, error) {
+// prepare runs only in the first process, which has the machine's network. It can build programs,
+// and set variables for the second process.
+func Enter(prepare func() error) (*Lab, error) {
 	dir := os.Getenv(dirVariable)
 	if dir != "" {
 		return open(dir)
@@ -62,7 +62,7 @@ func Enter(prepare func(dir string) error) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := prepare(dir); err != nil {
+	if err := prepare(); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	code, err := serve(dir)

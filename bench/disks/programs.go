@@ -21,12 +21,12 @@ type program struct {
 const etcdctlVariable = "ETCDCTL_PROGRAM"
 
 // buildPrograms builds what the variables do not name, and sets them.
-func buildPrograms(dir string) error {
+func buildPrograms() error {
 	if *alone || *against != "" {
-		cairn, err := process.BuildCairn(dir)
+		cairn, err := process.BuildCairn()
 		return errors.Join(err, os.Setenv("CAIRN_PROGRAM", cairn.Path))
 	}
-	etcd, cairn, err := process.Build(dir)
+	etcd, cairn, err := process.Build()
 	etcdctl := os.Getenv(etcdctlVariable)
 	if err == nil && etcdctl == "" {
 		etcdctl, err = process.Tool("etcdctl")

@@ -59,7 +59,7 @@ func run() (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	etcd, cairn, err := process.Build(dir)
+	etcd, cairn, err := process.Build()
 	if err != nil {
 		return err
 	}

@@ -17,10 +17,8 @@ var (
 
 func TestMain(m *testing.M) {
 	MakeNoiseIfAsked()
-	dir, err := os.MkdirTemp("", "measure-bin-")
-	if err == nil {
-		etcdProgram, cairnProgram, err = process.Build(dir)
-	}
+	var err error
+	etcdProgram, cairnProgram, err = process.Build()
 	if err == nil {
 		v2Program, _, err = process.V2Etcd()
 	}
@@ -31,9 +29,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	code := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(code)
+	m.Run()
 }
 
 // TestEveryRow measures a little of everything. The measurements themselves check the responses:

@@ -17,8 +17,6 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-var within = testtime.Context
-
 // link takes a time for each byte that the client sends.
 type link struct {
 	net.Conn

@@ -24,7 +24,7 @@ func TestAPauseOfTheMemberFailsNoRequest(t *testing.T) {
 	if !*long {
 		t.Skip("it needs -long")
 	}
-	cairn, err := process.BuildCairn(t.TempDir())
+	cairn, err := process.BuildCairn()
 	require.NoError(t, err)
 	s, err := process.New(cairn, t.TempDir())
 	require.NoError(t, err)

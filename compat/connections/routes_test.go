@@ -33,7 +33,7 @@ func (r route) String() string { return r.server + "/" + r.way }
 
 // startRoutes starts etcd, cairn, and the proxies in front of them.
 func startRoutes(t *testing.T) (all []route) {
-	etcd, cairn, err := process.Build(t.TempDir())
+	etcd, cairn, err := process.Build()
 	require.NoError(t, err)
 	ca := certs.NewCA(t, "ca")
 	cert := filepath.Join(t.TempDir(), "server.pem")

@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 
 func build(dir string) (err error) {
 	var cairn process.Program
-	if etcdServer, cairn, err = process.Build(dir); err != nil {
+	if etcdServer, cairn, err = process.Build(); err != nil {
 		return err
 	}
 	theirs, ours = filepath.Join(dir, "theirs"), dir

@@ -147,12 +147,11 @@ func (s *side) steady(text string) string {
 }
 
 func TestSameAsEtcdctl(t *testing.T) {
-	bin := t.TempDir()
 	etcd, ctl, err := process.V2Etcd()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cairn, err := process.BuildCairn(bin)
+	cairn, err := process.BuildCairn()
 	if err != nil {
 		t.Fatal(err)
 	}

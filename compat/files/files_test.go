@@ -17,17 +17,13 @@ import (
 var etcdProgram, cairnProgram process.Program
 
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "files-bin-")
-	if err == nil {
-		etcdProgram, cairnProgram, err = process.Build(dir)
-	}
+	var err error
+	etcdProgram, cairnProgram, err = process.Build()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	code := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(code)
+	m.Run()
 }
 
 // start runs a server on the folder, which may hold data already, until the test ends.

@@ -45,7 +45,7 @@ func etcdOf(t *testing.T, version string) process.Program {
 		p = etcdProgram
 	default:
 		process.NeedMatrix(t)
-		p, err = process.BuildEtcd(t.TempDir(), version)
+		p, err = process.BuildEtcd(version)
 	}
 	if err != nil {
 		t.Fatal(err)

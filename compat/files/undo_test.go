@@ -23,7 +23,7 @@ func onEachServer(t *testing.T, test func(*testing.T, process.Program)) {
 	for _, version := range []string{"3.6", "3.5"} {
 		t.Run(version, func(t *testing.T) {
 			process.NeedMatrix(t)
-			p, err := process.BuildEtcd(t.TempDir(), version)
+			p, err := process.BuildEtcd(version)
 			require.NoError(t, err)
 			test(t, p)
 		})

@@ -100,7 +100,7 @@ func TestMain(m *testing.M) {
 
 func TestTryCairnBesideEtcd(t *testing.T) {
 	t.Parallel()
-	etcd, cairn, err := process.Build(t.TempDir())
+	etcd, cairn, err := process.Build()
 	must(t, err)
 	blocks, err := manual.Read("../../docs/guide/beside-etcd.md")
 	must(t, err)

@@ -63,7 +63,7 @@ await 'cairn get app/color --endpoints 10.0.0.1:2379 | grep blue'
 `
 
 func TestMoveFromEtcdAndBack(t *testing.T) {
-	etcd, cairn, err := process.Build(t.TempDir())
+	etcd, cairn, err := process.Build()
 	must(t, err)
 	var commands []any
 	var shown []manual.Block

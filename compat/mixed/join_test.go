@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -24,9 +23,6 @@ import (
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
-// building prevents two tests from building the same server at the same time.
-var building sync.Mutex
-
 // etcdOf returns the real etcd of a minor version.
 func etcdOf(t *testing.T, version string) process.Program {
 	t.Helper()
@@ -34,9 +30,7 @@ func etcdOf(t *testing.T, version string) process.Program {
 		return etcdProgram
 	}
 	process.NeedMatrix(t)
-	building.Lock()
-	defer building.Unlock()
-	p, err := process.BuildEtcd(filepath.Dir(cairnProgram.Path), version)
+	p, err := process.BuildEtcd(version)
 	check(t, err)
 	return p
 }

@@ -44,7 +44,7 @@ func TestMatrix(t *testing.T) {
 			etcd := etcdProgram
 			if version != "3.7" {
 				var err error
-				etcd, err = process.BuildEtcd(t.TempDir(), version)
+				etcd, err = process.BuildEtcd(version)
 				check(t, err)
 			}
 			cell := func(move, result string) { results[version+move] = result }
@@ -230,7 +230,7 @@ const versionsEvery = 6 * time.Second
 // again, although the log then has an entry at which an etcd 3.6 would stop.
 func TestUpgradeFinish(t *testing.T) {
 	process.NeedMatrix(t)
-	etcd, err := process.BuildOldEtcd(t.TempDir())
+	etcd, err := process.BuildEtcd("3.6")
 	check(t, err)
 	x := begin(t, nil, allEntries, etcd, etcd, etcd)
 	l := startLoad(t, "load", addresses(x.members))

@@ -25,7 +25,7 @@ func TestMigrateCluster(t *testing.T) {
 	for _, version := range []string{"3.4", "3.6"} {
 		t.Run(version, func(t *testing.T) {
 			process.NeedMatrix(t)
-			etcd, err := process.BuildEtcd(t.TempDir(), version)
+			etcd, err := process.BuildEtcd(version)
 			check(t, err)
 			x := begin(t, nil, fewEntries, etcd, etcd, etcd)
 			l := startLoad(t, "load", addresses(x.members))

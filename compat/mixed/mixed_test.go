@@ -32,20 +32,16 @@ var etcdProgram, oldEtcdProgram, cairnProgram process.Program
 var seed = flag.Uint64("seed", 1, "the seed of the random requests")
 
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "mixed-bin-")
-	if err == nil {
-		etcdProgram, cairnProgram, err = process.Build(dir)
-	}
+	var err error
+	etcdProgram, cairnProgram, err = process.Build()
 	if err == nil && process.Matrix() {
-		oldEtcdProgram, err = process.BuildOldEtcd(dir)
+		oldEtcdProgram, err = process.BuildEtcd("3.6")
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	code := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(code)
+	m.Run()
 }
 
 // mix is a cluster of members of both kinds.

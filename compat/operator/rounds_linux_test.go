@@ -42,7 +42,7 @@ func TestOperatorRounds(t *testing.T) {
 		require.Empty(t, os.Getenv("CI"), "small disks need root")
 		t.Skip("small disks need root")
 	}
-	etcd, _, err := etcds.Build(t.TempDir())
+	etcd, _, err := etcds.Build()
 	require.NoError(t, err)
 	programs := []string{"", etcd.Path}
 	for _, commit := range slices.Backward(release.Commits) { // a short run gets the newest ones

@@ -122,7 +122,7 @@ func checkHealth(url string) error {
 
 // TestServers starts both programs, for what they decide after they have read their options.
 func TestServers(t *testing.T) {
-	etcd, cairn, err := process.Build(t.TempDir())
+	etcd, cairn, err := process.Build()
 	require.NoError(t, err)
 	both := func(t *testing.T, in input) (want, got outcome) {
 		client, peer := ports.Free(t), ports.Free(t)

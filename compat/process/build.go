@@ -28,62 +28,44 @@ type Program struct {
 	Path string
 }
 
-// Build compiles cairn and etcd into dir and returns both. The Go build cache makes a second call
-// fast. If the variables CAIRN_PROGRAM and ETCD_PROGRAM are set, they name executables to use
-// instead, such as a release.
-func Build(dir string) (etcd, cairn Program, err error) {
-	root, err := moduleDir()
-	if err != nil {
-		return etcd, cairn, err
-	}
+// Build returns etcd and cairn. Go links each program once, into its build cache. The variable
+// ETCD_PROGRAM names another etcd.
+func Build() (etcd, cairn Program, err error) {
 	etcd = Program{Etcd, os.Getenv("ETCD_PROGRAM")}
 	if etcd.Path == "" {
-		etcd.Path = filepath.Join(dir, "etcd")
-		if err := build(root, etcd.Path, "./cmd/etcd"); err != nil {
+		etcd.Path, err = link(".", "./cmd/etcd")
+		if err != nil {
 			return etcd, cairn, err
 		}
 	}
-	cairn, err = BuildCairn(dir)
+	cairn, err = BuildCairn()
 	return etcd, cairn, err
 }
 
-// BuildCairn compiles only cairn.
-func BuildCairn(dir string) (Program, error) {
-	p := Program{Cairn, os.Getenv("CAIRN_PROGRAM")}
-	if p.Path != "" {
-		return p, nil
+// BuildCairn returns only cairn. The variable CAIRN_BIN names another one. Users of the benchmarks
+// know that variable as CAIRN_PROGRAM.
+func BuildCairn() (Program, error) {
+	if path := os.Getenv("CAIRN_PROGRAM"); path != "" {
+		return Program{Cairn, path}, nil
 	}
-	root, err := moduleDir()
-	if err != nil {
-		return p, err
-	}
-	p.Path = filepath.Join(dir, "cairn")
-	return p, build(filepath.Dir(root), p.Path, "./cmd/cairn")
+	path, err := program.Cairn()
+	return Program{Cairn, path}, err
 }
 
 // Tool returns the path of etcd's etcdctl or etcdutl. Go links it once, into its build cache.
 func Tool(name string) (path string, err error) {
-	root, err := moduleDir()
-	if err != nil {
-		return "", err
-	}
 	// "go tool" ignores the compiler flags in GOFLAGS, and would compile all packages again.
-	return program.Link(root, "go.etcd.io/etcd/"+name+"/v3", "GOWORK=off")
+	return link(".", "go.etcd.io/etcd/"+name+"/v3")
 }
 
-// BuildOldEtcd compiles the etcd of the previous minor version into dir.
-func BuildOldEtcd(dir string) (Program, error) { return BuildEtcd(dir, "3.6") }
-
-// BuildEtcd compiles the etcd of an earlier minor version, 3.4 to 3.6, into dir.
-func BuildEtcd(dir, version string) (Program, error) {
-	root, err := moduleDir()
-	if err != nil {
-		return Program{}, err
-	}
-	name := "etcd" + strings.ReplaceAll(version, ".", "")
-	p := Program{Etcd, filepath.Join(dir, name)}
-	return p, build(filepath.Join(root, "cmd", name), p.Path, ".")
+// BuildEtcd returns the etcd of an earlier minor version, 3.4 to 3.6.
+func BuildEtcd(version string) (Program, error) {
+	path, err := link(moduleOf(version), ".")
+	return Program{Etcd, path}, err
 }
+
+// moduleOf returns the folder of the module that requires an earlier etcd.
+func moduleOf(version string) string { return "cmd/etcd" + strings.ReplaceAll(version, ".", "") }
 
 // V2Etcd finds an etcd and an etcdctl of version 3.4, the last one with the v2 API, or downloads
 // them. They come from Debian: if this etcd is built with a present version of Go, it answers with
@@ -104,14 +86,13 @@ func V2Etcd() (etcd Program, etcdctl string, err error) {
 	return Program{Etcd, filepath.Join(dir, "etcd")}, filepath.Join(dir, "etcdctl"), nil
 }
 
-func build(dir, out, pkg string) error {
-	cmd := exec.Command("go", "build", "-o", out, pkg)
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0") // as both servers ship
-	if text, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("process: go build %s in %s: %w\n%s", pkg, dir, err, bytes.TrimSpace(text))
+// link builds a program without cgo, as etcd ships. module is relative to the folder compat.
+func link(module, pkg string) (path string, err error) {
+	root, err := moduleDir()
+	if err != nil {
+		return "", err
 	}
-	return nil
+	return program.Link(filepath.Join(root, module), pkg, "GOWORK=off", "CGO_ENABLED=0")
 }
 
 // moduleDir is the folder of the compat module.

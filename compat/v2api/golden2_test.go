@@ -26,10 +26,8 @@ var etcdProgram, cairnProgram process.Program
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	dir, err := os.MkdirTemp("", "golden2-bin-")
-	if err == nil {
-		cairnProgram, err = process.BuildCairn(dir)
-	}
+	var err error
+	cairnProgram, err = process.BuildCairn()
 	if err == nil {
 		etcdProgram, _, err = process.V2Etcd()
 	}
@@ -37,9 +35,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	code := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(code)
+	m.Run()
 }
 
 // start starts both servers.

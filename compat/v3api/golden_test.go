@@ -24,17 +24,13 @@ var etcdProgram, cairnProgram process.Program
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	dir, err := os.MkdirTemp("", "golden-bin-")
-	if err == nil {
-		etcdProgram, cairnProgram, err = process.Build(dir)
-	}
+	var err error
+	etcdProgram, cairnProgram, err = process.Build()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	code := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(code)
+	m.Run()
 }
 
 // both returns the two programs, etcd first.

@@ -14,7 +14,7 @@ import (
 func TestRandomRequestsAgainst35And36(t *testing.T) {
 	process.NeedMatrix(t)
 	for version, y := range yardsticks {
-		etcd, err := process.BuildEtcd(t.TempDir(), version)
+		etcd, err := process.BuildEtcd(version)
 		require.NoError(t, err)
 		for seed := *seeds; seed < *seeds+uint64(*runs); seed++ {
 			t.Run(fmt.Sprintf("%s/seed=%d", version, seed), func(t *testing.T) {
@@ -35,7 +35,7 @@ func TestARefusedTransactionAfterACrashAgainst35And36(t *testing.T) {
 	process.NeedMatrix(t)
 	require.False(t, crashRevivesRefusedPut(t, cairnProgram, (*side).crash))
 	for version := range yardsticks {
-		etcd, err := process.BuildEtcd(t.TempDir(), version)
+		etcd, err := process.BuildEtcd(version)
 		require.NoError(t, err)
 		require.True(t, crashRevivesRefusedPut(t, etcd, (*side).crash), version)
 		require.False(t, crashRevivesRefusedPut(t, etcd, (*side).commitAndCrash), version)

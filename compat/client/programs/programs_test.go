@@ -63,8 +63,7 @@ func TestPrograms(t *testing.T) {
 
 // The servers of etcd are servers for both clients, too.
 func compareOnEtcd(t *testing.T, ours string) {
-	bin := t.TempDir()
-	program, _, err := process.Build(bin)
+	program, _, err := process.Build()
 	require.NoError(t, err)
 	compare(t, ours, func(t *testing.T) string {
 		s, err := process.New(program, t.TempDir())

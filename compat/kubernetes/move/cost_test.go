@@ -17,7 +17,7 @@ import (
 // lists them, on a store that was killed. The test prints the figures, and has no target.
 func TestCost(t *testing.T) {
 	const objects, writers = 5000, 20
-	etcd, cairn, err := process.Build(t.TempDir())
+	etcd, cairn, err := process.Build()
 	check(t, err)
 	logToFile(t, t.TempDir())
 	for _, program := range []process.Program{etcd, cairn} {

@@ -38,10 +38,10 @@ func TestMove(t *testing.T) {
 	if dir == "" {
 		dir = t.TempDir()
 	}
-	etcd, cairn, err := process.Build(dir)
+	etcd, cairn, err := process.Build()
 	check(t, err)
 	if *version != "3.7" {
-		etcd, err = process.BuildEtcd(dir, *version)
+		etcd, err = process.BuildEtcd(*version)
 		check(t, err)
 	}
 	logToFile(t, dir)

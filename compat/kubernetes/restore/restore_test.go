@@ -77,7 +77,7 @@ func TestAnInformerFollowsARestore(t *testing.T) {
 		}
 	}
 
-	cairn, err := process.BuildCairn(t.TempDir())
+	cairn, err := process.BuildCairn()
 	must("build", err)
 	archive := t.TempDir()
 	s, err := process.New(cairn, t.TempDir(), "--archive", archive, "--archive-key-file", "none")
