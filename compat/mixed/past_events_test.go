@@ -54,8 +54,9 @@ func (l *etcdLife) work() {
 
 func (l *etcdLife) ctl(command string) {
 	l.t.Helper()
-	run(l.t, append([]string{"ctl", "--endpoints", l.members[0].Addr, "--dial-timeout", "1m",
-		"--command-timeout", "1m"}, strings.Fields(command)...)...)
+	timeout := testtime.Patience.String()
+	run(l.t, append([]string{"ctl", "--endpoints", l.members[0].Addr, "--dial-timeout", timeout,
+		"--command-timeout", timeout}, strings.Fields(command)...)...)
 }
 
 // awaitClusterVersion waits until no member remembers an earlier version.
@@ -200,7 +201,8 @@ func (l *etcdLife) tryUsers() {
 func (l *etcdLife) logIn() {
 	l.ctl("auth enable")
 	l.ctl("--user app:pw put app/key value")
-	require.Contains(l.t, l.fails("ctl --dial-timeout 1m --command-timeout 1m --user app:pw put k v",
+	timeouts := fmt.Sprintf("--dial-timeout %[1]v --command-timeout %[1]v", testtime.Patience)
+	require.Contains(l.t, l.fails("ctl "+timeouts+" --user app:pw put k v",
 		l.members[0]), "permission denied")
 	l.ctl("--user root:pw auth disable")
 	for _, conn := range l.conns {

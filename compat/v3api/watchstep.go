@@ -1,15 +1,18 @@
 package v3api
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
+	harness "github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -196,7 +199,7 @@ func (r *run) progress(p *streamPair) error {
 }
 
 // syncPause is longer than a server needs to update a watcher without new events: etcd does that
-// every 100 ms.
+// every 100 ms. A busy machine needs longer, so synced then asks the servers.
 const syncPause = 500 * time.Millisecond
 
 // synced waits until no watcher lags.
@@ -211,10 +214,24 @@ func (r *run) synced() error {
 			x.late = false
 		}
 	}
-	if pause {
-		time.Sleep(syncPause)
+	if !pause {
+		return nil
 	}
-	return nil
+	time.Sleep(syncPause)
+	return testtime.Poll(context.Background(), func() error {
+		return errors.Join(r.etcd.checkNoWatcherLags(), r.cairn.checkNoWatcherLags())
+	})
+}
+
+var laggingWatchers = regexp.MustCompile(`(?m)^etcd_debugging_mvcc_slow_watcher_total [1-9].*`)
+
+func (s *side) checkNoWatcherLags() error {
+	member := harness.Member{Client: s.server.Addr}
+	_, page, err := member.Page("/metrics", testtime.Patience)
+	if line := laggingWatchers.FindString(page); line != "" {
+		return fmt.Errorf("golden: %s reports %s", s.server.Program.Kind, line)
+	}
+	return err
 }
 
 // crash kills both servers and starts them again. All acknowledged changes must still be there.

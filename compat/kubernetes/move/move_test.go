@@ -38,6 +38,7 @@ func TestMove(t *testing.T) {
 	if dir == "" {
 		dir = t.TempDir()
 	}
+	check(t, os.MkdirAll(dir, 0o700))
 	etcd, cairn, err := process.Build()
 	check(t, err)
 	if *version != "3.7" {

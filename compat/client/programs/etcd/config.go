@@ -7,13 +7,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"time"
 
 	"go.uber.org/zap"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/snapshot"
 	"go.etcd.io/etcd/client/v3/yaml"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // quiet returns the configuration of a logger that many programs give to their client.
@@ -26,7 +27,7 @@ func quiet() *zap.Config {
 // Silent gives its client a logger without output.
 func Silent(ctx context.Context, endpoint string, out io.Writer) error {
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, Logger: zap.NewNop(),
-		DialTimeout: time.Second})
+		DialTimeout: testtime.Patience})
 	if err != nil {
 		return err
 	}
@@ -50,7 +51,8 @@ func Config(ctx context.Context, endpoint string, out io.Writer) error {
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "client.yaml")
-	text := "endpoints: [" + endpoint + "]\ndial-timeout: 1000000000\ninsecure-transport: true\n"
+	text := fmt.Sprintf("endpoints: [%s]\ndial-timeout: %d\ninsecure-transport: true\n",
+		endpoint, testtime.Patience)
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -17,6 +16,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/naming/endpoints"
 	"go.etcd.io/etcd/client/v3/naming/resolver"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // ServiceRegister is the register of many articles: a process keeps its address alive with a lease.
@@ -32,7 +33,7 @@ type ServiceRegister struct {
 func NewServiceRegister(
 	ctx context.Context, endpoints []string, key, val string, lease int64,
 ) (*ServiceRegister, error) {
-	cli, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second,
+	cli, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: testtime.Patience,
 		LogConfig: quiet()})
 	if err != nil {
 		return nil, err
