@@ -17,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // logText collects a log.
@@ -99,12 +100,14 @@ func TestAStuckServerIsLeftOut(t *testing.T) {
 				}
 			}
 			require.Less(t, time.Since(began), 4*time.Second, "the server is left after about 2 s")
-			require.Eventually(t, func() bool { return !inUse(c)[1] }, limit, 10*time.Millisecond)
+			testtime.Until(t, "the client to avoid the server", func() bool { return !inUse(c)[1] })
 			require.Equal(t, []bool{true, false}, inUse(c))
 			require.Error(t, c.Health()[1].Err)
 
 			release()
-			require.Eventually(t, func() bool { return inUse(c)[1] }, limit, 10*time.Millisecond)
+			testtime.Until(t, "the client to use the server again", func() bool {
+				return inUse(c)[1]
+			})
 			require.NoError(t, c.Health()[1].Err)
 		}
 		t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
@@ -133,7 +136,7 @@ func TestOneWarningIfACallWithoutADeadlineWaits(t *testing.T) {
 		require.NoError(t, err)
 		ended := make(chan error)
 		go func() { _, err := c.Put(context.Background(), "a", "1"); ended <- err }()
-		require.Eventually(t, func() bool { return log.String() != "" }, limit, tick)
+		testtime.Until(t, "the warning", func() bool { return log.String() != "" })
 		require.Contains(t, log.String(), "level=WARN msg=\"no endpoint answers")
 		require.Contains(t, log.String(), "since=5s calls=1 reasons=\""+addr)
 		require.Contains(t, log.String(), "connection refused")
@@ -152,10 +155,11 @@ func TestTheProbeOfAUserReadsNoKey(t *testing.T) {
 			cfg.Endpoints, cfg.Token = append(cfg.Endpoints, stands.Addr), "token"
 			cfg.Log = new(logText).logger()
 		})
-		for ctx := timeout(t); inUse(c)[1]; time.Sleep(tick) {
-			_, err := c.Leases(ctx)
+		testtime.Until(t, "the client to avoid the server", func() bool {
+			_, err := c.Leases(timeout(t))
 			require.NoError(t, err)
-		}
+			return !inUse(c)[1]
+		})
 		require.Equal(t, []bool{true, false}, inUse(c))
 		require.Empty(t, works.Calls("KV/Range"))
 		require.NotEmpty(t, works.Calls("Cluster/MemberList"))
@@ -169,7 +173,7 @@ func TestTheWarningNamesAnEndpointThatIsFrozen(t *testing.T) {
 		defer stuck(s)()
 		c := dial(t, s, func(cfg *client.Config) { cfg.Log = log.logger() })
 		go func() { _, _ = c.Put(context.Background(), "a", "1") }()
-		require.Eventually(t, func() bool { return log.String() != "" }, limit, tick)
+		testtime.Until(t, "the warning", func() bool { return log.String() != "" })
 		require.Contains(t, log.String(), `reasons="`+s.Addr+`: no answer"`)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func renewal(
@@ -22,7 +23,7 @@ func renewal(
 	select {
 	case r := <-ch:
 		return r
-	case <-time.After(limit):
+	case <-time.After(testtime.Limit()):
 		t.Fatal("expected a renewal or the end of the channel")
 		return nil
 	}

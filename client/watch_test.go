@@ -22,12 +22,6 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// limit is the time limit of every wait in these tests. Only failures reach it.
-const limit = testtime.Patience
-
-// tick is the pause between two looks at a condition.
-const tick = 5 * time.Millisecond
-
 func start(t *testing.T, edit ...func(*client.Config)) (*fakekv.Server, *client.Client) {
 	t.Helper()
 	s := fakekv.Start(t)
@@ -43,7 +37,7 @@ func startInMemory(t *testing.T, edit ...func(*client.Config)) (*fakekv.Server, 
 
 func dial(t *testing.T, s *fakekv.Server, edit ...func(*client.Config)) *client.Client {
 	t.Helper()
-	cfg := client.Config{Endpoints: []string{s.Addr}, DialTimeout: limit}
+	cfg := client.Config{Endpoints: []string{s.Addr}, DialTimeout: testtime.Limit()}
 	for _, e := range edit {
 		e(&cfg)
 	}
@@ -53,11 +47,7 @@ func dial(t *testing.T, s *fakekv.Server, edit ...func(*client.Config)) *client.
 	return c
 }
 
-func timeout(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	t.Cleanup(cancel)
-	return ctx
-}
+var timeout = testtime.Context
 
 // next returns the next response, or the zero response and false if the channel is closed.
 func next(t *testing.T, ch client.WatchChan) (client.WatchResponse, bool) {
@@ -65,7 +55,7 @@ func next(t *testing.T, ch client.WatchChan) (client.WatchResponse, bool) {
 	select {
 	case r, ok := <-ch:
 		return r, ok
-	case <-time.After(limit):
+	case <-time.After(testtime.Limit()):
 		t.Fatal("expected a watch response")
 		return client.WatchResponse{}, false
 	}
@@ -250,7 +240,7 @@ func TestWatchJoinsFragments(t *testing.T) {
 	ch := c.Watch(timeout(t), "", client.WithPrefix(), client.WithFragment())
 	ask := time.NewTicker(time.Millisecond) // a request is dropped while another one is queued
 	defer ask.Stop()
-	for stop := time.After(limit); ; {
+	for stop := time.After(testtime.Limit()); ; {
 		select {
 		case r := <-ch:
 			require.Len(t, r.Events, 3)

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestWatchesEndWhenTheClusterIsRestored(t *testing.T) {
@@ -61,7 +62,7 @@ func TestWatchesGoOnAtAMemberThatLagsBehind(t *testing.T) {
 			WatchId: r.GetCreateRequest().WatchId}, nil
 	}
 	s.Restart(t)
-	require.Eventually(t, func() bool { return len(s.Calls("KV/Range")) == 1 }, limit, tick)
+	testtime.Until(t, "the read", func() bool { return len(s.Calls("KV/Range")) == 1 })
 	_, err := c.Get(timeout(t), "k")
 	require.NoError(t, err)
 	require.NoError(t, c.RequestProgress(timeout(t)))
@@ -85,7 +86,8 @@ func TestACacheOfARestoredCluster(t *testing.T) {
 	s.Set("t/a=1", "t/b=20", "t/e=5")
 	s.Restart(t)
 	want := map[string]int{"a": 1, "b": 20, "e": 5}
-	require.Eventually(t, func() bool { return maps.Equal(want, maps.Collect(cache.All())) }, limit,
-		tick)
+	testtime.Until(t, "the restored keys", func() bool {
+		return maps.Equal(want, maps.Collect(cache.All()))
+	})
 	require.EqualValues(t, 4, cache.Revision())
 }

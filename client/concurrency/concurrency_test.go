@@ -20,8 +20,6 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-const limit = testtime.Patience
-
 func setup(t *testing.T) (*fakekv.Server, *client.Client) {
 	t.Helper()
 	s := fakekv.Start(t)
@@ -38,11 +36,7 @@ func session(t *testing.T, c *client.Client) *concurrency.Session {
 	return s
 }
 
-func timeout(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	t.Cleanup(cancel)
-	return ctx
-}
+var timeout = testtime.Context
 
 // watching waits until n watches have been created on the server.
 func watching(t *testing.T, s *fakekv.Server) (wait func(n int)) {
@@ -58,7 +52,7 @@ func watching(t *testing.T, s *fakekv.Server) (wait func(n int)) {
 		for range n {
 			select {
 			case <-created:
-			case <-time.After(limit):
+			case <-time.After(testtime.Limit()):
 				t.Fatal("expected a watch")
 			}
 		}
@@ -288,7 +282,7 @@ func TestElection(t *testing.T) {
 		case r, ok := <-seen:
 			require.True(t, ok)
 			return string(r.Kvs[0].Value)
-		case <-time.After(limit):
+		case <-time.After(testtime.Limit()):
 			t.Fatal("expected a leader")
 			return ""
 		}

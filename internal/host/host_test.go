@@ -133,7 +133,7 @@ func (r *rig) awaitReady() {
 	r.t.Helper()
 	select {
 	case <-r.h.Ready():
-	case <-time.After(testtime.Patience):
+	case <-time.After(testtime.Limit()):
 		r.t.Fatal("the host does not get ready")
 	}
 }

@@ -162,7 +162,7 @@ func TestLoopDoesNotWaitForAClose(t *testing.T) {
 	select {
 	case err := <-done:
 		require.NoError(t, err)
-	case <-time.After(testtime.Patience):
+	case <-time.After(testtime.Limit()):
 		t.Fatal("expected a put to succeed while the database is being closed")
 	}
 	require.False(t, r.h.received.has(1))

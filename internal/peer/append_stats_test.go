@@ -65,9 +65,9 @@ func TestAppendsAreCounted(t *testing.T) {
 	}
 	a.t.Send(all)
 	b.await(len(all))
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "five appends", func() bool {
 		return a.t.Appends().Sent.Count == 5
-	}, testtime.Patience, time.Millisecond)
+	})
 	require.EqualValues(t, 5, b.t.Appends().Received.Count)
 	require.Zero(t, a.t.Appends().Received.Count)
 	f := a.t.Appends().Followers[2]

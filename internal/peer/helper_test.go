@@ -125,7 +125,7 @@ func (l keyedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		_ = c.SetDeadline(time.Now().Add(testtime.Patience))
+		_ = c.SetDeadline(time.Now().Add(testtime.Limit()))
 		s := tls.Server(c, l.keys.Server())
 		if s.Handshake() == nil {
 			if m, err := l.keys.Accept(s); err == nil {
@@ -190,10 +190,10 @@ func connect(tb testing.TB, all ...*testMember) {
 }
 
 func (m *testMember) awaitStreams(tb testing.TB, to cluster.ID) {
-	require.Eventually(tb, func() bool {
+	testtime.Until(tb, "both streams", func() bool {
 		p := m.t.peer(to)
 		return p != nil && p.app.Load() != nil && p.message.Load() != nil
-	}, testtime.Patience, time.Millisecond)
+	})
 }
 
 func (m *testMember) Process(_ context.Context, msg *raftpb.Message) error {
@@ -214,9 +214,9 @@ func (m *testMember) received() []*raftpb.Message {
 }
 
 func (m *testMember) await(n int) []*raftpb.Message {
-	require.Eventually(m.tb, func() bool {
+	testtime.Until(m.tb, "the messages", func() bool {
 		return len(m.received()) >= n
-	}, testtime.Patience, time.Millisecond)
+	})
 	return m.received()
 }
 
@@ -277,9 +277,9 @@ func (m *testMember) look(f func() bool) bool {
 	return f()
 }
 
-func (m *testMember) eventually(f func() bool) {
-	m.tb.Helper()
-	require.Eventually(m.tb, func() bool { return m.look(f) }, testtime.Patience, time.Millisecond)
+// locked returns a condition that may read the member's records.
+func (m *testMember) locked(f func() bool) func() bool {
+	return func() bool { return m.look(f) }
 }
 
 func (m *testMember) Members() []cluster.Member { return m.members }

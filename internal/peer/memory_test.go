@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestPostsShareMemory: all messages that are received in requests together stay within their
@@ -41,8 +43,10 @@ func TestPostsShareMemory(t *testing.T) {
 	taken := func() int64 { return m.t.serving.memoryLimit.Stats().Bytes }
 	require.Zero(t, taken())
 	first, second := begin(pathRaft, nil, 40<<20, 17<<20), begin(pathRaft, nil, 40<<20, 17<<20)
-	m.eventually(func() bool { return taken() == 80<<20 })
+	testtime.Until(t, "the posts to take memory", m.locked(func() bool {
+		return taken() == 80<<20
+	}))
 	require.Equal(t, "503 Service Unavailable", post(pathRaft, nil, 40<<20, 17<<20))
 	_, _ = first.Close(), second.Close()
-	m.eventually(func() bool { return taken() == 0 })
+	testtime.Until(t, "the release of the memory", m.locked(func() bool { return taken() == 0 }))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func countSeries(t *testing.T, reg prometheus.Gatherer) (n int) {
@@ -26,7 +27,9 @@ func TestPeersThatAreGoneLeaveNoSeries(t *testing.T) {
 	connect(t, a, b)
 	p := a.t.peer(2)
 	a.t.SendSnapshot(snapshotTo(2), emptyImage, 0)
-	a.eventually(func() bool { return len(a.sent) == 1 })
+	testtime.Until(t, "the result of the snapshot", a.locked(func() bool {
+		return len(a.sent) == 1
+	}))
 	require.Positive(t, countSeries(t, reg))
 
 	// b dials again. It would return as a remote if it were only unknown, and not removed.

@@ -25,7 +25,7 @@ func clientOf(t *testing.T, leader func(http.ResponseWriter, string, []byte)) (*
 		body, _ := io.ReadAll(r.Body)
 		leader(w, r.URL.Path, body)
 	}))
-	c := NewClient(nil, nil, testtime.Patience)
+	c := NewClient(nil, nil, testtime.Limit())
 	dialInMemory(c.transports)
 	t.Cleanup(c.Close)
 	return c, srv.URL

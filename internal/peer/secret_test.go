@@ -50,7 +50,7 @@ func TestMembersWithASecret(t *testing.T) {
 	other.t.SetPeers(all)
 	a.t.Send([]*raftpb.Message{{Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(1)),
 		To: new(uint64(3)), Term: new(uint64(1))}})
-	a.eventually(func() bool { return a.unreachable[3] > 0 })
+	testtime.Until(t, "an unreachable peer", a.locked(func() bool { return a.unreachable[3] > 0 }))
 	_, active := a.t.ActiveSince(3)
 	require.False(t, active)
 	require.Empty(t, other.received())

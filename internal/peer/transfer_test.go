@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A fault serves piece number n, counted from 1 and with repetitions. next is the receiver.
@@ -62,7 +63,9 @@ func (m *testMember) sendFile(file []byte) error {
 		_, err := w.Write(file)
 		return err
 	}, 0)
-	m.eventually(func() bool { return len(m.sent) == 1 })
+	testtime.Until(m.tb, "the result of the snapshot", m.locked(func() bool {
+		return len(m.sent) == 1
+	}))
 	return m.sent[0]
 }
 
@@ -132,8 +135,10 @@ func TestFailedImageEndsTheTransfer(t *testing.T) {
 	a, b := transferPair(t, noFault)
 	a.t.SendSnapshot(snapshotTo(2),
 		func(context.Context, io.Writer, snapshot.Form) error { return errTest }, 0)
-	a.eventually(func() bool { return len(a.sent) == 1 })
-	b.eventually(b.t.arrival.Load().ended)
+	testtime.Until(t, "the result of the snapshot", a.locked(func() bool {
+		return len(a.sent) == 1
+	}))
+	testtime.Until(t, "the end of the transfer", b.locked(b.t.arrival.Load().ended))
 	require.Empty(t, b.received())
 }
 
@@ -144,7 +149,7 @@ func TestBothSidesOfATransferGiveUp(t *testing.T) {
 	m.start(func(c *Config) { c.ReadTimeout = time.Millisecond })
 	require.NoError(t, m.t.beginArrival(nil, snapshotTo(2), rand.Reader))
 	a := m.t.arrival.Load()
-	m.eventually(a.ended)
+	testtime.Until(t, "the end of the transfer", m.locked(a.ended))
 	require.ErrorIs(t, a.err, errAbandoned)
 
 	m.t.addRemote(1, []string{"http://127.0.0.1:1"})
@@ -169,9 +174,11 @@ func TestSenderAbortsATransfer(t *testing.T) {
 		_, _ = w.Write(make([]byte, 2*snapshotBuffer))
 		return errTest
 	}, 0)
-	a.eventually(func() bool { return len(a.sent) == 1 })
+	testtime.Until(t, "the result of the snapshot", a.locked(func() bool {
+		return len(a.sent) == 1
+	}))
 	got := b.t.arrival.Load()
-	b.eventually(got.ended)
+	testtime.Until(t, "the end of the transfer", b.locked(got.ended))
 	require.ErrorIs(t, got.err, errAborted)
 }
 

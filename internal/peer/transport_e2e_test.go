@@ -45,12 +45,12 @@ func TestKilledProcess(t *testing.T) {
 	url := strings.TrimSpace(string(text))
 	a.t.SetPeers([]cluster.Member{a.self(), {ID: 2, PeerURLs: []string{url}}})
 	a.awaitStreams(t, 2)
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "an active peer", func() bool {
 		_, active := a.t.ActiveSince(2)
 		return active
-	}, testtime.Patience, time.Millisecond)
+	})
 	_, err = out.Read(make([]byte, 1)) // the streams of the other direction are open, too
 	require.NoError(t, err)
 	require.NoError(t, cmd.Process.Kill())
-	a.eventually(func() bool { return len(a.down) == 1 })
+	testtime.Until(t, "the loss of the peer", a.locked(func() bool { return len(a.down) == 1 }))
 }

@@ -153,13 +153,17 @@ func TestRestart(t *testing.T) {
 	require.False(t, ok)
 	for round := 1; round <= 2; round++ {
 		b.stop()
-		a.eventually(func() bool { return len(a.down) == round })
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "the loss of the peer", a.locked(func() bool {
+			return len(a.down) == round
+		}))
+		testtime.Until(t, "an inactive peer", func() bool {
 			_, active := a.t.ActiveSince(2)
 			return !active
-		}, testtime.Patience, time.Millisecond)
+		})
 		a.t.Send([]*raftpb.Message{beat(1, 2, 1)})
-		a.eventually(func() bool { return a.unreachable[2] > 0 })
+		testtime.Until(t, "an unreachable peer", a.locked(func() bool {
+			return a.unreachable[2] > 0
+		}))
 		b.listen(b.addr)
 		b.start(nil)
 		connect(t, a, b)
@@ -189,14 +193,18 @@ func TestRemoved(t *testing.T) {
 		a.mu.Unlock()
 		before := runtime.NumGoroutine()
 		a.t.SetPeers([]cluster.Member{a.self()})
-		b.eventually(func() bool { return len(b.expelled) == 1 })
+		testtime.Until(t, "the report of the removal", b.locked(func() bool {
+			return len(b.expelled) == 1
+		}))
 		require.Empty(t, a.t.Peers())
-		require.Eventually(t, func() bool {
+		testtime.Within(t, 5*time.Second, "fewer goroutines", func() bool {
 			return runtime.NumGoroutine() < before
-		}, 5*time.Second, time.Millisecond)
+		})
 		// sent in a request, because there are no streams any more
 		b.t.Send([]*raftpb.Message{beat(2, 1, 1)})
-		b.eventually(func() bool { return b.unreachable[1] > 0 })
+		testtime.Until(t, "an unreachable peer", b.locked(func() bool {
+			return b.unreachable[1] > 0
+		}))
 		time.Sleep(50 * time.Millisecond)
 		require.Len(t, b.expelled, 1, "it is told once")
 		require.Empty(t, a.received())
@@ -208,7 +216,9 @@ func TestRemoved(t *testing.T) {
 		p := newPeer(c.t, 5, false)
 		p.addrs.set(parseURLs([]string{d.url}))
 		p.pipeline.push(beat(3, 4, 1))
-		c.eventually(func() bool { return len(c.expelled) > 0 })
+		testtime.Until(t, "the report of the removal", c.locked(func() bool {
+			return len(c.expelled) > 0
+		}))
 	})
 }
 
@@ -216,9 +226,9 @@ func TestRemoved(t *testing.T) {
 func TestUnawareMember(t *testing.T) {
 	a, b := newTestMember(t, 1, nil), newTestMember(t, 2, nil)
 	b.t.SetPeers([]cluster.Member{a.self(), b.self()})
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the peer", func() bool {
 		return a.t.peer(2) != nil
-	}, testtime.Patience, time.Millisecond)
+	})
 	require.True(t, a.t.Peers()[0].Temporary)
 	require.Equal(t, []string{b.url}, a.t.Peers()[0].URLs)
 	// sent in a request, because member 1 refuses streams
@@ -226,10 +236,10 @@ func TestUnawareMember(t *testing.T) {
 	a.await(1)
 	a.t.Send([]*raftpb.Message{beat(1, 2, 2), appMessages(1, 2, 1, 3, 10)[0]})
 	b.await(2)
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "an active peer", func() bool {
 		_, active := a.t.ActiveSince(2)
 		return active
-	}, testtime.Patience, time.Millisecond)
+	})
 	// A remote stays when the members change, and can become a member.
 	a.t.SetPeers([]cluster.Member{a.self(), {ID: 7}})
 	require.NotNil(t, a.t.peer(2))
@@ -286,9 +296,9 @@ func TestNewerStream(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, proto.Equal(beat(1, 2, 1), m))
 	_ = second.Body.Close()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the end of the stream", func() bool {
 		return a.t.peer(2).message.Load() == nil
-	}, testtime.Patience, time.Millisecond)
+	})
 }
 
 // TestWithoutLimits: a peer that has not connected yet may not enforce quotas. A peer that has
@@ -340,7 +350,9 @@ func TestSnapshot(t *testing.T) {
 		n := len(a.sent)
 		a.mu.Unlock()
 		a.t.SendSnapshot(snapshotTo(2), write, int64(len(image)))
-		a.eventually(func() bool { return len(a.sent) == n+1 })
+		testtime.Until(t, "the result of the snapshot", a.locked(func() bool {
+			return len(a.sent) == n+1
+		}))
 		return a.sent[n]
 	}
 	whole := func(_ context.Context, w io.Writer, _ snapshot.Form) error {
@@ -375,7 +387,9 @@ func TestSnapshot(t *testing.T) {
 	}, 0)
 	require.Equal(t, errTooManySnapshots, send(whole))
 	close(hold)
-	a.eventually(func() bool { return len(a.sent) == 7 })
+	testtime.Until(t, "the result of the snapshot", a.locked(func() bool {
+		return len(a.sent) == 7
+	}))
 	require.NoError(t, a.sent[6])
 	require.Error(t, func() error { a.t.SendSnapshot(snapshotTo(9), whole, 0); return a.sent[7] }())
 
@@ -392,7 +406,7 @@ func TestSnapshot(t *testing.T) {
 			}
 		}
 	}, 0)
-	a.eventually(writing.Load)
+	testtime.Until(t, "the first write", a.locked(writing.Load))
 	a.t.Stop()
 	require.Error(t, a.sent[9])
 }
@@ -413,9 +427,9 @@ func testBounds(t *testing.T) {
 	_, err = io.WriteString(conn,
 		"GET /raft/stream/msgapp/2 HTTP/1.1\r\nHost: x\r\nX-Server-Version: 3.7.3\r\nX-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-ID: c1\r\nX-Raft-To: 1\r\n\r\n")
 	require.NoError(t, err)
-	require.Eventually(t, func() bool {
+	testtime.Within(t, 5*time.Second, "the stream", func() bool {
 		return a.t.peer(2).app.Load() != nil
-	}, 5*time.Second, time.Millisecond)
+	})
 	l := a.t.peer(2).app.Load()
 	msgs := appMessages(1, 2, 1, 1, 1<<20)
 	for range 200 {
@@ -426,9 +440,9 @@ func testBounds(t *testing.T) {
 	require.LessOrEqual(t, l.bytes, maxQueuedBytes)
 	l.mu.Unlock()
 	// A write that takes too long ends the stream.
-	require.Eventually(t, func() bool {
+	testtime.Within(t, 5*time.Second, "the end of the stream", func() bool {
 		return a.t.peer(2).app.Load() == nil
-	}, 5*time.Second, time.Millisecond)
+	})
 	require.False(t, l.push(msgs[0]))
 
 	// The same for many small messages, and for requests to an address that does not answer.
@@ -439,7 +453,9 @@ func testBounds(t *testing.T) {
 	for range 2 * pipelineQueue {
 		a.t.Send([]*raftpb.Message{beat(1, 3, 1)})
 	}
-	a.eventually(func() bool { return a.unreachable[3] >= pipelineQueue-pipelineWorkers })
+	testtime.Until(t, "an unreachable peer", a.locked(func() bool {
+		return a.unreachable[3] >= pipelineQueue-pipelineWorkers
+	}))
 	p := a.t.peer(3)
 	l = newStreamWriter(p, streamMessage, conn)
 	for range maxQueued + 1 {
@@ -475,9 +491,9 @@ func testSilentPeer(t *testing.T) {
 	a.t.Stop()
 	a.start(func(c *Config) { c.ReadTimeout = 200 * time.Millisecond })
 	a.t.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{"http://" + mute.Addr().String()}}})
-	require.Eventually(t, func() bool {
+	testtime.Within(t, 5*time.Second, "four connections", func() bool {
 		return opened.Load() >= 4
-	}, 5*time.Second, time.Millisecond)
+	})
 	require.Empty(t, a.down)
 	require.ErrorContains(t, a.t.Peers()[0].LastError, "timeout")
 }
@@ -546,7 +562,7 @@ func TestAddresses(t *testing.T) {
 	require.Same(t, same, a.t.peer(2))
 	a.t.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{gone, b.url}}})
 	b.stop()
-	a.eventually(func() bool { return len(a.down) == 1 })
+	testtime.Until(t, "the loss of the peer", a.locked(func() bool { return len(a.down) == 1 }))
 
 	var addrs addresses
 	require.Nil(t, addrs.pick())
@@ -596,7 +612,7 @@ func TestTLS(t *testing.T) {
 	_, _, err = c.Version(t.Context(), b.url)
 	require.NoError(t, err)
 	b.stop()
-	a.eventually(func() bool { return len(a.down) == 1 })
+	testtime.Until(t, "the loss of the peer", a.locked(func() bool { return len(a.down) == 1 }))
 }
 
 // TestUnixSocket connects members over Unix sockets.
@@ -614,7 +630,7 @@ func TestUnixSocket(t *testing.T) {
 	a.t.Send([]*raftpb.Message{beat(1, 2, 1)})
 	b.await(1)
 	b.stop()
-	a.eventually(func() bool { return len(a.down) == 1 })
+	testtime.Until(t, "the loss of the peer", a.locked(func() bool { return len(a.down) == 1 }))
 }
 
 // TestStop checks that no goroutine is left.
@@ -656,15 +672,14 @@ func TestStop(t *testing.T) {
 		}, 0)
 		require.Equal(t, 1, called)
 	}
-	deadline := time.Now().Add(testtime.Patience)
-	for runtime.NumGoroutine() > before {
-		if time.Now().After(deadline) {
-			buf := make([]byte, 1<<20)
-			t.Fatalf("%d goroutines, %d before\n%s", runtime.NumGoroutine(), before,
-				buf[:runtime.Stack(buf, true)])
+	testtime.UntilNoError(t, "the end of the goroutines", func() error {
+		now := runtime.NumGoroutine()
+		if now <= before {
+			return nil
 		}
-		time.Sleep(time.Millisecond) // real time: Eventually would add a goroutine
-	}
+		buf := make([]byte, 1<<20)
+		return fmt.Errorf("%d goroutines, %d before\n%s", now, before, buf[:runtime.Stack(buf, true)])
+	})
 }
 
 // TestMetrics checks the metrics and their names.
@@ -679,13 +694,17 @@ func TestMetrics(t *testing.T) {
 	b.t.Send([]*raftpb.Message{beat(2, 1, 1)})
 	a.await(1)
 	a.t.SendSnapshot(snapshotTo(2), emptyImage, 0)
-	a.eventually(func() bool { return len(a.sent) == 1 })
+	testtime.Until(t, "the result of the snapshot", a.locked(func() bool {
+		return len(a.sent) == 1
+	}))
 	b.t.SendSnapshot(&raftpb.Message{Type: raftpb.MsgSnap.Enum(), From: new(uint64(2)),
 		To: new(uint64(1)), Snapshot: &raftpb.Snapshot{},
 	}, func(context.Context, io.Writer, snapshot.Form) error {
 		return nil
 	}, 0)
-	b.eventually(func() bool { return len(b.sent) == 1 })
+	testtime.Until(t, "the result of the snapshot", b.locked(func() bool {
+		return len(b.sent) == 1
+	}))
 	figure := func(name string, labels ...string) float64 {
 		all, err := reg.Gather()
 		require.NoError(t, err)
@@ -712,9 +731,9 @@ func TestMetrics(t *testing.T) {
 	require.Positive(t, figure("peer_sent_bytes_total", "To=2"))
 	require.Positive(t, figure("peer_received_bytes_total", "From=2"))
 	b.stop()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the count of the disconnect", func() bool {
 		return figure("disconnected_peers_total", "Local=1", "Remote=2") == 1
-	}, testtime.Patience, time.Millisecond)
+	})
 	a.t.Stop()
 	require.Zero(t, figure("active_peers", "Local=1", "Remote=2"))
 }
@@ -806,13 +825,15 @@ func TestMisfits(t *testing.T) {
 			b.t.SetPeers([]cluster.Member{a.self()})
 		}
 		a.t.SetPeers([]cluster.Member{b.self()})
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "the refusal", func() bool {
 			return a.t.Peers()[0].LastError != nil
-		}, testtime.Patience, time.Millisecond)
+		})
 		require.ErrorContains(t, a.t.Peers()[0].LastError, c.want)
 		if c.want != "does not know this member" {
 			a.t.Send([]*raftpb.Message{beat(1, 2, 1)})
-			a.eventually(func() bool { return a.unreachable[2] > 0 })
+			testtime.Until(t, "an unreachable peer", a.locked(func() bool {
+				return a.unreachable[2] > 0
+			}))
 		}
 		require.Empty(t, a.down)
 		require.Empty(t, a.expelled)

@@ -640,9 +640,9 @@ func FuzzConnection(f *testing.F) {
 		frugal()
 		healthy(t, m)
 		if n%40 == 0 {
-			require.Eventually(t, func() bool {
+			testtime.Until(t, "the end of the connection's goroutines", func() bool {
 				return runtime.NumGoroutine() < routines+20
-			}, testtime.Patience, time.Millisecond, "goroutines of the connection are still running")
+			})
 			require.Less(t, live(), heap+mostAllocated, "memory of the connection was not released")
 		}
 	})

@@ -40,10 +40,10 @@ func TestWatchers(t *testing.T) {
 	}
 	await := func(want int64) {
 		t.Helper()
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "the delivery", func() bool {
 			all := infos(wire.One("a/1"))
 			return all[0].Waiting == 0 && all[0].Delivered == k.hub.Rev() && all[1].Waiting == want
-		}, testtime.Patience, time.Millisecond)
+		})
 	}
 	await(5)
 	close(slow.gate)
@@ -52,7 +52,7 @@ func TestWatchers(t *testing.T) {
 
 	// A watcher that reads from history says how far it is.
 	fast.stream.Create(Create{Range: wire.One("a/1"), StartRevision: 2})
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "empty queues", func() bool {
 		return !slices.ContainsFunc(infos(wire.Range{}), func(i Info) bool { return i.Waiting > 0 })
-	}, testtime.Patience, time.Millisecond)
+	})
 }

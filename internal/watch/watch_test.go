@@ -142,7 +142,7 @@ func (c *client) next() *pb.WatchResponse {
 	select {
 	case r := <-c.got:
 		return r
-	case <-time.After(testtime.Patience):
+	case <-time.After(testtime.Limit()):
 		c.t.Fatal("no response")
 		return nil
 	}

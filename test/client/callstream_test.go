@@ -59,18 +59,19 @@ func callStreams(t *testing.T, servers ...*cairntest.Server) (open int) {
 
 // warm makes calls until they share one stream to each server. No other client may have a stream.
 func warm(t *testing.T, c *client.Client, servers ...*cairntest.Server) {
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a call stream to each server", func() bool {
 		for range 50 {
 			_, err := c.Get(soon(t), "warm")
 			require.NoError(t, err)
 		}
 		return callStreams(t, servers...) == len(servers)
-	}, testtime.Patience, time.Millisecond)
+	})
 }
 
 func awaitNoCallStream(t *testing.T, servers ...*cairntest.Server) {
-	require.Eventually(t, func() bool { return callStreams(t, servers...) == 0 },
-		testtime.Patience, tick)
+	testtime.Until(t, "the end of the call streams", func() bool {
+		return callStreams(t, servers...) == 0
+	})
 }
 
 // A call has the same result over the stream as over gRPC.
@@ -198,7 +199,7 @@ func TestCallStreamOfAServerThatRestarts(t *testing.T) {
 			}
 		})
 	}
-	require.Eventually(t, func() bool { return writes[0].Load() >= 10 }, testtime.Patience, tick)
+	testtime.Until(t, "ten writes", func() bool { return writes[0].Load() >= 10 })
 	s.Stop()
 	s.Start()
 	restarted.Store(true)
@@ -263,13 +264,13 @@ func TestCallStreamWithUsers(t *testing.T) {
 	require.NoError(t, err)
 	defer one.Close()
 	for range 2 {
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "a call stream", func() bool {
 			for range 20 { // a look at the metrics costs much more than a put
 				_, err := one.Put(ctx, "mine/a", "")
 				require.NoError(t, err)
 			}
 			return callStreams(t, s) == 1
-		}, testtime.Patience, time.Millisecond)
+		})
 		_, err = one.Put(ctx, "others/a", "")
 		require.ErrorIs(t, err, rpctypes.ErrPermissionDenied)
 		s.Stop() // the token is forgotten

@@ -3,7 +3,6 @@
 package client_test
 
 import (
-	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,8 +24,7 @@ func TestChangesOverACompaction(t *testing.T) {
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(w.Dial)}})
 	require.NoError(t, err)
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	defer cancel()
+	ctx := testtime.Context(t)
 	m, err := endpoints.NewManager(c, "shop")
 	require.NoError(t, err)
 	writer, err := endpoints.NewManager(other, "shop")

@@ -32,10 +32,10 @@ func TestTogetherWithEtcdsClient(t *testing.T) {
 	require.Equal(t, etcdconcurrency.ErrLocked, lock.TryLock(soon(t)))
 	got := make(chan error, 1)
 	go func() { got <- lock.Lock(soon(t)) }()
-	require.Eventually(t, func() bool { // until their key waits behind ours
+	testtime.Until(t, "the second key", func() bool { // until their key waits behind ours
 		keys, err := c.Get(soon(t), "/l/", client.WithPrefix())
 		return err == nil && keys.Count == 2
-	}, testtime.Patience, tick)
+	})
 	require.NoError(t, ours.Unlock(soon(t)))
 	require.NoError(t, <-got)
 	require.Equal(t, concurrency.ErrLocked, ours.TryLock(soon(t)))

@@ -48,12 +48,13 @@ func TestPausedHolders(t *testing.T) {
 				DialOptions: []grpc.DialOption{grpc.WithContextDialer(w.Dial)}})
 			require.NoError(t, err)
 			count(paused, func() {
-				w.Cut()                             // a paused process renews no lease
-				require.Eventually(t, func() bool { // a renewal may still be on its way
+				w.Cut() // a paused process renews no lease
+				testtime.Until(t, "the expiry of the lock", func() bool {
+					// a renewal may still be on its way
 					s.Advance(2 * time.Hour)
 					r, err := awake.Get(soon(t), "lock/", client.WithPrefix())
 					return err == nil && r.Count == 0
-				}, testtime.Patience, time.Millisecond)
+				})
 				other := s.Client()
 				count(other, func() {})
 				_ = other.Close()

@@ -4,15 +4,11 @@ package client_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/cairn-kv/cairn/test/goroutines"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestMain(m *testing.M) { goroutines.Main(m) }
-
-// tick is the pause between two looks at a condition.
-const tick = 5 * time.Millisecond
 
 var soon = testtime.Context

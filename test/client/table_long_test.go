@@ -5,7 +5,6 @@ package client_test
 import (
 	"log/slog"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -61,8 +60,7 @@ func TestACacheShowsThatItsPasswordIsRefused(t *testing.T) {
 	must(root.UserChangePassword(ctx, "app", "new"))
 	put, err := root.Put(ctx, "t/a", "1")
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return cache.Err() != nil }, testtime.Patience,
-		time.Millisecond)
+	testtime.Until(t, "the error of the cache", func() bool { return cache.Err() != nil })
 	require.ErrorIs(t, cache.Err(), rpctypes.ErrAuthFailed)
 
 	must(root.UserChangePassword(ctx, "app", "old"))

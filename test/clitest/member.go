@@ -120,8 +120,7 @@ func (m *Member) CompactAll() {
 func Program(
 	t *testing.T, extend func(*etcdctl.Session), stdin string, args ...string,
 ) (p *etcdctl.Program, stdout, stderr *bytes.Buffer) {
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	t.Cleanup(cancel)
+	ctx := testtime.Context(t)
 	stdout, stderr = &bytes.Buffer{}, &bytes.Buffer{}
 	return &etcdctl.Program{
 		Args: args, Stdin: strings.NewReader(stdin), Stdout: stdout, Stderr: stderr,

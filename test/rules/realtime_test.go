@@ -101,7 +101,7 @@ func (d declarations) inRealTime() (funcs []*ast.FuncDecl) {
 // unsteadyCalls returns the calls that break the rule in the test files of one package.
 func unsteadyCalls(t *testing.T, files map[string]string) (found []string) {
 	fset, decls := token.NewFileSet(), declarations{}
-	patient := map[string]bool{"testtime.Patience": true}
+	patient := map[string]bool{"testtime.Patience": true, "testtime.Limit()": true}
 	for path, text := range files {
 		file, err := parser.ParseFile(fset, path, text, parser.SkipObjectResolution)
 		require.NoError(t, err)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -21,14 +22,23 @@ const (
 	longestPause = 100 * time.Millisecond
 )
 
-// Context ends after Patience, or with the test.
+// Limit is Patience in real time, and a minute in testing/synctest. A busy machine delays nothing
+// there, and a longer wait could pass only because a timeout of the product has ended a hang.
+func Limit() time.Duration {
+	if time.Now().Year() < 2020 { // the clock of synctest starts in 2000
+		return time.Minute
+	}
+	return Patience
+}
+
+// Context ends after Limit, or with the test.
 func Context(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), Limit())
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// Until waits until a condition holds. It ends the test after Patience.
+// Until waits until a condition holds. It ends the test after Limit.
 func Until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	UntilNoError(t, what, func() error {
@@ -48,9 +58,21 @@ func UntilNoError(t testing.TB, what string, check func() error) {
 	}
 }
 
+// Within is Until for a test that asserts a time. It panics outside of testing/synctest.
+func Within(t testing.TB, limit time.Duration, what string, holds func() bool) {
+	t.Helper()
+	synctest.Wait()
+	for end := time.Now().Add(limit); !holds(); time.Sleep(firstPause) {
+		if !time.Now().Before(end) {
+			t.Fatalf("wait for %s: the condition does not hold after %v", what, limit)
+			return
+		}
+	}
+}
+
 // Poll is UntilNoError for code that has no test, or runs on another goroutine than its test.
 func Poll(ctx context.Context, check func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	ctx, cancel := context.WithTimeout(ctx, Limit())
 	defer cancel()
 
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {

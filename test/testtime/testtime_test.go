@@ -20,8 +20,8 @@ func (r *failureRecorder) Fatalf(format string, args ...any) {
 
 func TestAWaitEndsSoonAfterItsConditionHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		goal := time.Now().Add(time.Minute)
-		Until(t, "a minute", func() bool { return time.Now().After(goal) })
+		goal := time.Now().Add(30 * time.Second)
+		Until(t, "the goal", func() bool { return time.Now().After(goal) })
 		require.WithinRange(t, time.Now(), goal, goal.Add(longestPause))
 	})
 }
@@ -35,7 +35,22 @@ func TestAFailedWaitShowsTheLastError(t *testing.T) {
 			checks++
 			return fmt.Errorf("error %d", checks)
 		})
-		require.Equal(t, Patience, time.Since(start))
+		require.Equal(t, time.Minute, time.Since(start))
 		require.Regexp(t, fmt.Sprintf("^wait for a leader: .* error %d$", checks), recorder.failure)
+	})
+}
+
+func TestRealTimeHasTheFullPatience(t *testing.T) {
+	require.Equal(t, Patience, Limit())
+	require.Panics(t, func() { Within(t, time.Second, "anything", func() bool { return true }) })
+}
+
+func TestWithinKeepsItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		recorder, start := &failureRecorder{TB: t}, time.Now()
+		isLate := func() bool { return time.Since(start) > time.Minute }
+		Within(recorder, time.Minute, "a leader", isLate)
+		require.Contains(t, recorder.failure, "a leader")
+		Within(t, firstPause, "a leader", isLate)
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/test/fuzz"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // FuzzRequest sends any request through the gateway to a member that returns the request. Responses
@@ -74,7 +75,7 @@ func FuzzRequest(f *testing.F) {
 		if err != nil || method == "" {
 			return // net/http has already refused the request
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 		defer cancel()
 		r := (&http.Request{Method: method, URL: u, RequestURI: target, Proto: "HTTP/1.1",
 			ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{}, Host: "h",

@@ -20,8 +20,6 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-const patience = testtime.Patience
-
 func TestKeepAliveEndsWithItsBody(t *testing.T) {
 	s := newSite(t, &member{}, Config{})
 	resp, body := s.post("/v3/lease/keepalive", `{"ID":"1"}{"ID":2} {"ID":"3"}`)
@@ -107,7 +105,7 @@ func TestWatchOutlivesItsBody(t *testing.T) {
 	require.NoError(t, resp.Body.Close()) // the client leaves
 	select {
 	case <-ended:
-	case <-time.After(patience):
+	case <-time.After(testtime.Patience):
 		t.Fatal("the watch continues without its client")
 	}
 }
@@ -115,11 +113,11 @@ func TestWatchOutlivesItsBody(t *testing.T) {
 func dial(t *testing.T, s *site, path string, header http.Header,
 	protocols ...string) *websocket.Conn {
 	t.Helper()
-	d := websocket.Dialer{Subprotocols: protocols, HandshakeTimeout: patience}
+	d := websocket.Dialer{Subprotocols: protocols, HandshakeTimeout: testtime.Patience}
 	ws, _, err := d.Dial("ws"+strings.TrimPrefix(s.http.URL, "http")+path, header)
 	require.NoError(t, err)
 	t.Cleanup(func() { ws.Close() })
-	require.NoError(t, ws.SetReadDeadline(time.Now().Add(patience)))
+	require.NoError(t, ws.SetReadDeadline(time.Now().Add(testtime.Patience)))
 	return ws
 }
 
@@ -133,10 +131,10 @@ func TestWebSocketWatch(t *testing.T) {
 	require.Equal(t, websocket.TextMessage, kind)
 	require.JSONEq(t, `{"result":{"header":{"revision":"4"},"created":true}}`, string(line))
 	require.NoError(t, ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(
-		websocket.CloseNormalClosure, ""), time.Now().Add(patience)))
+		websocket.CloseNormalClosure, ""), time.Now().Add(testtime.Patience)))
 	select {
 	case <-ended:
-	case <-time.After(patience):
+	case <-time.After(testtime.Patience):
 		t.Fatal("the watch continues without its client")
 	}
 }
@@ -278,7 +276,7 @@ func TestStreamsEndWithBadBodies(t *testing.T) {
 			conn, err := net.Dial("tcp", s.http.Listener.Addr().String())
 			require.NoError(t, err)
 			defer conn.Close()
-			require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+			require.NoError(t, conn.SetDeadline(time.Now().Add(testtime.Patience)))
 			_, err = io.WriteString(conn, "POST "+c.path+" HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"+c.body)
 			require.NoError(t, err)
 			in := bufio.NewReader(conn)
@@ -295,7 +293,7 @@ func TestStreamsEndWithBadBodies(t *testing.T) {
 				require.NoError(t, conn.Close())
 				select {
 				case <-ended:
-				case <-time.After(patience):
+				case <-time.After(testtime.Patience):
 					t.Fatal("the call continues without its client")
 				}
 				return
@@ -333,7 +331,7 @@ func TestWebSocketsEndWithBadFrames(t *testing.T) {
 	require.NoError(t, ws.Close())
 	select {
 	case <-ended:
-	case <-time.After(patience):
+	case <-time.After(testtime.Patience):
 		t.Fatal("the call continues without its client")
 	}
 }

@@ -36,8 +36,7 @@ func TestReadsNeverGoBack(t *testing.T) {
 		pb.RegisterKVServer(s, member)
 		p, conn := start(t, Config{Ordered: ordered})
 		require.NoError(t, p.SetEndpoints(listen(t, s)))
-		ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-		defer cancel()
+		ctx := testtime.Context(t)
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", "t", "hasleader", "true")
 		c := pb.NewKVClient(conn)
 		read := func(serializable bool) int64 {
@@ -65,8 +64,7 @@ func TestReadOnly(t *testing.T) {
 	pb.RegisterKVServer(s, &laggingMember{})
 	p, conn := start(t, Config{ReadOnly: true})
 	require.NoError(t, p.SetEndpoints(listen(t, s)))
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	defer cancel()
+	ctx := testtime.Context(t)
 	defer p.Shutdown(ctx)
 	_, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("k")})
 	require.NoError(t, err)
@@ -80,8 +78,7 @@ func TestReadOnly(t *testing.T) {
 func TestCallStreamIsRefusedAtOnce(t *testing.T) {
 	p, conn := start(t, Config{})
 	require.NoError(t, p.SetEndpoints(listen(t, grpc.NewServer())))
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	defer cancel()
+	ctx := testtime.Context(t)
 	defer p.Shutdown(ctx)
 	st, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
 		"/cairn.Calls/Stream")

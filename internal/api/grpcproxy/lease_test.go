@@ -1,7 +1,6 @@
 package grpcproxy
 
 import (
-	"context"
 	"log/slog"
 	"net"
 	"sync/atomic"
@@ -72,8 +71,7 @@ func TestSharedRenewals(t *testing.T) {
 	s := grpc.NewServer()
 	pb.RegisterLeaseServer(s, member)
 	p, conn := start(t, Config{})
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	defer cancel()
+	ctx := testtime.Context(t)
 	c := pb.NewLeaseClient(conn)
 	_, err := c.LeaseGrant(ctx, &pb.LeaseGrantRequest{})
 	require.Equal(t, codes.Unavailable, status.Code(err), "no member is known")

@@ -65,7 +65,7 @@ func newRoadOn(t *testing.T, listen func(_, _ string) (net.Listener, error), h h
 	t.Cleanup(func() {
 		require.NoError(t, l.Close())
 		<-ended
-		ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testtime.Limit())
 		defer cancel()
 		r.small.Shutdown(ctx)
 	})
@@ -76,7 +76,7 @@ func (r *road) dial() (net.Conn, *bufio.Reader) {
 	c, err := memnet.Dial(r.t.Context(), r.addr)
 	require.NoError(r.t, err)
 	r.t.Cleanup(func() { _ = c.Close() })
-	require.NoError(r.t, c.SetDeadline(time.Now().Add(testtime.Patience)))
+	require.NoError(r.t, c.SetDeadline(time.Now().Add(testtime.Limit())))
 	return c, bufio.NewReader(c)
 }
 
@@ -84,7 +84,7 @@ func (r *road) dial() (net.Conn, *bufio.Reader) {
 func (r *road) given() string {
 	r.t.Helper()
 	var s string
-	require.Eventually(r.t, func() bool {
+	testtime.Until(r.t, "a passed connection", func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if len(r.passed) == 0 {
@@ -93,7 +93,7 @@ func (r *road) given() string {
 		s = r.passed[0]
 		r.passed = r.passed[1:]
 		return true
-	}, testtime.Patience, time.Millisecond)
+	})
 	return s
 }
 

@@ -137,11 +137,11 @@ func TestCloseDuringHandshakes(t *testing.T) {
 	c, err := net.Dial("tcp", es[0].Addr().String())
 	require.NoError(t, err)
 	defer c.Close()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a pending handshake", func() bool {
 		es[0].mu.Lock()
 		defer es[0].mu.Unlock()
 		return len(es[0].pending) == 1
-	}, testtime.Patience, time.Millisecond)
+	})
 	require.NoError(t, es[0].Close())
 	select {
 	case err := <-done:

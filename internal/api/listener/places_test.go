@@ -141,11 +141,11 @@ func TestPlacesAreLeftOnce(t *testing.T) {
 	require.True(t, p.Enter(first))
 	waits, done := connFrom(t, "10.0.0.1"), make(chan bool)
 	go func() { done <- p.Enter(waits) }()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a waiter", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return len(p.waiting) == 1
-	}, testtime.Patience, time.Millisecond)
+	})
 	require.NoError(t, waits.Close())
 	require.False(t, <-done)
 	require.NoError(t, first.Close())

@@ -96,7 +96,7 @@ func TestFailedEndpoints(t *testing.T) {
 	}
 	require.True(t, isDown(down))
 	_, _ = member(t, down, "b")
-	require.Eventually(t, func() bool { return !isDown(down) }, testtime.Patience, time.Millisecond)
+	testtime.Until(t, "the return of the endpoint", func() bool { return !isDown(down) })
 	stopA()
 	for range 4 {
 		require.Equal(t, "b!", ask(t, addr, "!"))

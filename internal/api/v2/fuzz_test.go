@@ -35,8 +35,6 @@ var fuzzMethods = []string{"GET", "PUT", "POST", "DELETE", "HEAD", "OPTIONS", "P
 // lastRequest closes the connection, so that all responses are known to be complete.
 const lastRequest = "GET /v2/machines HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"
 
-const patience = testtime.Patience
-
 // FuzzConnection sends the same bytes to two members: to one through http1, as servers do, and to
 // the other through net/http alone. Both must send the same responses and end with the same state.
 // JSON must be valid, and a client without the permission must not have changed anything.
@@ -240,7 +238,7 @@ func (d *discarded) WriteHeader(status int)      { d.status = status }
 
 // talk sends the bytes, and returns the responses when the server has closed the connection.
 func (s *fuzzSide) talk(sent string) []byte {
-	require.NoError(s.t, s.client.SetDeadline(time.Now().Add(patience)))
+	require.NoError(s.t, s.client.SetDeadline(time.Now().Add(testtime.Limit())))
 	s.sent.Store(int64(len(sent)))
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -257,7 +255,7 @@ func (s *fuzzSide) talk(sent string) []byte {
 }
 
 func (s *fuzzSide) end() {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Limit())
 	defer cancel()
 	if s.waits.Load() {
 		cancel()

@@ -26,6 +26,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // keeper is a member that accepts commands and watches. Several goroutines may use it.
@@ -147,7 +148,7 @@ func newV2Site(t *testing.T) *v2site {
 
 func (s *v2site) send(method, target, contentType, body string) *httptest.ResponseRecorder {
 	// ends a request that waits by mistake
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Limit())
 	defer cancel()
 	r := httptest.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
 	if contentType != "" {

@@ -54,7 +54,7 @@ func (w *watcher) next() string {
 	select {
 	case l := <-w.lines:
 		return l
-	case <-time.After(testtime.Patience):
+	case <-time.After(testtime.Limit()):
 		w.t.Fatal("no event arrived")
 	}
 	return ""
@@ -251,12 +251,12 @@ func TestWatchRules(t *testing.T) {
 		s := newV2Site(t)
 		srv := memnet.HTTPServer(t, s.handler)
 		watchers := func(n int) {
-			require.Eventually(t, func() bool {
+			testtime.Within(t, 5*time.Second, "the number of watchers", func() bool {
 				return strings.HasSuffix(
 					s.send("GET", "/v2/stats/store", "", "").Body.String(),
 					fmt.Sprintf(`"watchers":%d}`, n),
 				)
-			}, 5*time.Second, time.Millisecond)
+			})
 		}
 		left, stays := watchAt(t, srv, "/a?wait=true"), watchAt(t, srv, "/a?wait=true&stream=true")
 		watchers(2)

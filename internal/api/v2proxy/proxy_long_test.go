@@ -22,18 +22,18 @@ func TestRefresh(t *testing.T) {
 	c := &crowd{clients: []string{"http://a:1"}, peers: []string{"http://p:1"}}
 	p, _ := newProxy(t, c, func(cfg *Config) { cfg.RefreshInterval = 10 * time.Millisecond })
 	c.set(func() { c.clients = []string{"http://z:1"} })
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the new endpoint", func() bool {
 		l := endpointsOf(t, p)
 		return len(l) == 1 && l[0] == "http://z:1"
-	}, testtime.Patience, 5*time.Millisecond)
+	})
 
 	late := &crowd{err: errors.New("not yet"), peers: []string{"http://p:1"}}
 	p, _ = newProxy(t, late, nil)
 	require.Empty(t, endpointsOf(t, p))
 	late.set(func() { late.err, late.clients = nil, []string{"http://a:1"} })
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a refresh before the usual interval of an hour", func() bool {
 		return len(endpointsOf(t, p)) == 1
-	}, testtime.Patience, 20*time.Millisecond, "the proxy does not wait for the usual interval of an hour")
+	})
 }
 
 // TestNextEndpoint covers: the proxy skips an endpoint that cannot be reached, and

@@ -143,9 +143,10 @@ func TestForwarding(t *testing.T) {
 		require.Empty(t, got.Header.Get(h), h)
 	}
 	require.InDelta(t, 1, testutil.ToFloat64(p.metrics.requests.WithLabelValues("PUT")), 0)
-	require.Eventually(t, func() bool { // the request is counted after the response
+	testtime.Until(t, "the count of the request", func() bool {
+		// the request is counted after the response
 		return testutil.ToFloat64(p.metrics.handled.WithLabelValues("PUT", "418")) == 1
-	}, testtime.Patience, time.Millisecond)
+	})
 
 	// Invented methods do not create new time series.
 	_, _ = send(t, "BREW", s.URL, "")

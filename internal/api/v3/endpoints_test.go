@@ -66,8 +66,7 @@ func (bytesCodec) Unmarshal(data []byte, v any) error { *v.(*[]byte) = data; ret
 // call calls a method as a user, and returns the error of the first response. A watch that is
 // refused is also an error.
 func (s *site) call(t *testing.T, user, method string, body []byte) error {
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	defer cancel()
+	ctx := testtime.Context(t)
 	if user != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", user)
 	}

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestUnreadRangeLetsGoOfOldSlabs(t *testing.T) {
@@ -22,7 +23,10 @@ func TestUnreadRangeLetsGoOfOldSlabs(t *testing.T) {
 	slab := weak.Make(&wire.KV(f.member.KV().Get("a999")).Bytes()[0])
 	st := f.begun(f.ask(t.Context()))
 	f.fill('2')
-	f.eventually(func() bool { runtime.GC(); return slab.Value() == nil })
+	testtime.Until(t, "the release of the slab", func() bool {
+		runtime.GC()
+		return slab.Value() == nil
+	})
 	f.read(st)
 }
 
@@ -31,7 +35,7 @@ func TestClientWithMoreUnreadRangesLosesAllOfThem(t *testing.T) {
 	check := f.otherStream()
 	f.begun(f.ask(t.Context()))
 	waiting := func(n int) {
-		f.eventually(func() bool { return f.budget.Stats().Waiters == n })
+		testtime.Until(t, "all waiters", func() bool { return f.budget.Stats().Waiters == n })
 	}
 	second := f.ask(t.Context())
 	waiting(1)
@@ -42,7 +46,7 @@ func TestClientWithMoreUnreadRangesLosesAllOfThem(t *testing.T) {
 	f.budget.EndStalled(time.Now().Add(time.Minute))
 	require.Equal(t, codes.Unavailable, status.Code(third.RecvMsg(new(pb.RangeResponse))))
 	require.NoError(t, check())
-	f.eventually(f.budget.free)
+	testtime.Until(t, "a free budget", f.budget.free)
 }
 
 func TestUnreadRangeHoldsNoCopies(t *testing.T) {
@@ -56,5 +60,5 @@ func TestUnreadRangeHoldsNoCopies(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	f.begun(f.ask(ctx))
 	cancel()
-	f.eventually(f.budget.free)
+	testtime.Until(t, "a free budget", f.budget.free)
 }

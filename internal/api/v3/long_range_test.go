@@ -26,7 +26,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // rangeFixture is a lean server with 16 MB of short values, and one connection to it. The budget
@@ -128,10 +127,6 @@ func (f *rangeFixture) otherStream() (check func() error) {
 		_, err := st.Recv()
 		return err
 	}
-}
-
-func (f *rangeFixture) eventually(done func() bool) {
-	require.Eventually(f, done, testtime.Patience, 20*time.Millisecond)
 }
 
 func liveHeap() int64 {

@@ -55,7 +55,7 @@ func TestShortAnswerPassesALongOne(t *testing.T) {
 	require.NoError(t, f.client.Close())
 	f.client = slow
 	f.begun(f.ask(t.Context()))
-	f.eventually(func() bool { return quota.Load() == 0 })
+	testtime.Until(t, "the end of the quota", func() bool { return quota.Load() == 0 })
 
 	// The link pauses until the server has the short answer. So the time that the request takes
 	// does not count.
@@ -65,7 +65,7 @@ func TestShortAnswerPassesALongOne(t *testing.T) {
 		_, err := pb.NewKVClient(slow).Range(t.Context(), &pb.RangeRequest{Key: []byte("a1")})
 		answered <- err
 	}()
-	f.eventually(func() bool { return f.sent.n.Load() > sent })
+	testtime.Until(t, "more sent bytes", func() bool { return f.sent.n.Load() > sent })
 	const most = 1500 << 10
 	quota.Add(most)
 	select {

@@ -44,10 +44,10 @@ func TestRotation(t *testing.T) {
 	}
 	require.NoError(t, log.Close())
 	var files []os.DirEntry
-	require.Eventually(t, func() bool { // old files are removed in the background
+	testtime.Until(t, "three files", func() bool { // old files are removed in the background
 		files, err = os.ReadDir(dir)
 		return err == nil && len(files) == 3
-	}, testtime.Patience, time.Millisecond)
+	})
 	for _, f := range files {
 		info, err := f.Info()
 		require.NoError(t, err)

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -32,8 +31,8 @@ func TestScript(t *testing.T) {
 	require.Error(t, err, "the script has reserved the port")
 	require.NoError(t, in.Close())
 	_ = script.Wait() // read has found no line
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the release of the port", func() bool {
 		_, err := reserve(port)
 		return err == nil
-	}, testtime.Patience, 10*time.Millisecond)
+	})
 }

@@ -21,8 +21,7 @@ import (
 func program(
 	t *testing.T, s *fakekv.Server, stdin string, args ...string,
 ) (p *etcdctl.Program, stdout, stderr *bytes.Buffer) {
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	t.Cleanup(cancel)
+	ctx := testtime.Context(t)
 	stdout, stderr = &bytes.Buffer{}, &bytes.Buffer{}
 	p = &etcdctl.Program{
 		Args: args, Stdin: strings.NewReader(stdin), Stdout: stdout, Stderr: stderr,

@@ -19,12 +19,13 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // checking returns a check without its command.
 func checking(t *testing.T, s *fakekv.Server) (*checkRun, *syncBuffer) {
 	p, out, _ := program(t, s, "")
-	a := &app{Program: p, flags: globals{commandTimeout: limit}}
+	a := &app{Program: p, flags: globals{commandTimeout: testtime.Limit()}}
 	cfg := client.Config{Endpoints: []string{s.Addr}, DialOptions: p.DialOptions}
 	c, err := client.New(cfg)
 	require.NoError(t, err)
@@ -80,7 +81,7 @@ func TestCheckVerdicts(t *testing.T) {
 		{seconds(), 0,
 			"FAIL: Throughput too low: 1 writes/s\nPASS: Slowest request took 0.000000s\nPASS: Stddev is 0.000000s\nFAIL\n", false},
 	} {
-		out := newSyncBuffer()
+		out := new(syncBuffer)
 		r := &checkRun{a: &app{Program: &Program{Stdout: out}}}
 		require.Equal(t, tc.ok, r.verdict(tc.t, tc.took, 3))
 		require.Equal(t, tc.want, out.String())

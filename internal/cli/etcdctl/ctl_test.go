@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -20,9 +21,6 @@ import (
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-// limit is the time limit of every wait in these tests. Only failures reach it.
-const limit = testtime.Patience
 
 const (
 	header      = `{"cluster_id":14841639068965178418,"member_id":10276657743932975437,"revision":REV,"raft_term":2}`
@@ -60,12 +58,12 @@ func runEnv(t *testing.T, s *fakekv.Server, env []string, stdin string, args ...
 func program(
 	t *testing.T, s *fakekv.Server, stdin string, args ...string,
 ) (*Program, *syncBuffer, *syncBuffer) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Limit())
 	t.Cleanup(cancel)
 	if s != nil {
 		args = append([]string{"--endpoints", s.Addr}, args...)
 	}
-	out, errs := newSyncBuffer(), newSyncBuffer()
+	out, errs := new(syncBuffer), new(syncBuffer)
 	p := &Program{
 		Args: args, Stdin: strings.NewReader(stdin), Stdout: out, Stderr: errs,
 		Environ: []string{"PATH=" + os.Getenv("PATH")}, Context: ctx, Signals: make(chan os.Signal),
@@ -79,21 +77,13 @@ func program(
 
 // syncBuffer is a buffer that tests can wait for.
 type syncBuffer struct {
-	mu   sync.Mutex
-	more *sync.Cond
-	b    bytes.Buffer
-}
-
-func newSyncBuffer() *syncBuffer {
-	s := &syncBuffer{}
-	s.more = sync.NewCond(&s.mu)
-	return s
+	mu sync.Mutex
+	b  bytes.Buffer
 }
 
 func (s *syncBuffer) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	defer s.more.Broadcast()
 	return s.b.Write(p)
 }
 
@@ -106,17 +96,12 @@ func (s *syncBuffer) String() string {
 // await waits until the text contains want.
 func (s *syncBuffer) await(t *testing.T, want string) {
 	t.Helper()
-	stop := time.AfterFunc(limit, s.more.Broadcast)
-	defer stop.Stop()
-	deadline := time.Now().Add(limit)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for !strings.Contains(s.b.String(), want) {
-		if time.Now().After(deadline) {
-			t.Fatalf("expected %q in %q", want, s.b.String())
+	testtime.UntilNoError(t, "the output", func() error {
+		if text := s.String(); !strings.Contains(text, want) {
+			return fmt.Errorf("expected %q in %q", want, text)
 		}
-		s.more.Wait()
-	}
+		return nil
+	})
 }
 
 // example is one command line with its expected result.

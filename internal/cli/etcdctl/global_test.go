@@ -130,7 +130,7 @@ func TestEveryGlobalFlagHasItsVariable(t *testing.T) {
 	} {
 		name := "ETCDCTL_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 		a := &app{Program: &Program{Environ: []string{name + "=" + strings.Trim(value, "[]")},
-			Stderr: newSyncBuffer()}}
+			Stderr: new(syncBuffer)}}
 		a.root = a.rootCommand()
 		cmd, _, err := a.root.Find([]string{"get"})
 		require.NoError(t, err)
@@ -226,7 +226,7 @@ func TestCredentials(t *testing.T) {
 }
 
 func TestDebugTellsTheSettingsButNoSecrets(t *testing.T) {
-	errs := newSyncBuffer()
+	errs := new(syncBuffer)
 	a := &app{Program: &Program{Stderr: errs}}
 	a.root = a.rootCommand()
 	require.NoError(t, a.root.PersistentFlags().Set("password", "s3cret"))
@@ -285,7 +285,7 @@ func TestDiscovery(t *testing.T) {
 	records := srvRecords{}
 	resolver = records
 	discover := func(g globals) ([]string, string, error) {
-		errs := newSyncBuffer()
+		errs := new(syncBuffer)
 		a := &app{Program: &Program{Stderr: errs}, flags: g}
 		eps, err := a.endpoints()
 		return eps, errs.String(), err

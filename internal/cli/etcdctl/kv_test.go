@@ -322,7 +322,7 @@ func FuzzParseTxnLines(f *testing.F) {
 		if c, err := parseCompare(line); err == nil && len(c.GetCompare().GetKey()) > len(line) {
 			t.Errorf("the key %q is longer than its line", c.GetCompare().GetKey())
 		}
-		a := &app{Program: &Program{Stderr: newSyncBuffer(), Sleep: noSleep}}
+		a := &app{Program: &Program{Stderr: new(syncBuffer), Sleep: noSleep}}
 		_, _ = a.parseRequest(context.Background(), line)
 		_, _, _ = parseWatchLine([]string{line}, watchKeys{})
 	})

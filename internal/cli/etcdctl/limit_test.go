@@ -19,7 +19,7 @@ func withLimits(t *testing.T) func(*fakekv.Server) {
 		for _, line := range []string{"--for-user ann --reads-per-second 5 --read-burst 9",
 			"--prefix app/ --max-keys 10", "--prefix app/ --max-keys 10 --max-bytes 100"} {
 			// Not run: it would leave its cleanup to t, which is outside of virtual time.
-			out := newSyncBuffer()
+			out := new(syncBuffer)
 			p := Program{Args: strings.Fields("limit set --endpoints " + s.Addr + " " + line),
 				Stdout: out, Stderr: out, Environ: []string{}, Context: context.Background(),
 				Signals:     make(chan os.Signal),

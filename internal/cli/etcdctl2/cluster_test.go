@@ -10,8 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const poll = 5 * time.Millisecond
-
 // C-C01 to C-C03.
 func TestHealth(t *testing.T) {
 	synctest.Test(t, testHealth)

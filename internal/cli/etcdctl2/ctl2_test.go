@@ -18,9 +18,6 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// limit is the time limit of every wait in these tests. Only failures reach it.
-const limit = testtime.Patience
-
 // result is the output and the exit code of a run.
 type result struct {
 	out, err string
@@ -143,7 +140,7 @@ func (b *syncBuffer) String() string {
 func program(
 	t *testing.T, s *server, stdin string, args ...string,
 ) (*Program, *syncBuffer, *syncBuffer) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), testtime.Limit())
 	t.Cleanup(cancel)
 	var transport http.RoundTripper
 	if s != nil {

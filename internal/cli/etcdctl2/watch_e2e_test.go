@@ -4,10 +4,13 @@ package etcdctl2
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // W-C10 to W-C14, G-03.
@@ -28,16 +31,19 @@ func TestExecWatch(t *testing.T) {
 		p.Context = ctx
 		done := make(chan int)
 		go func() { done <- p.Run() }()
-		require.Eventually(t, func() bool {
-			return strings.Count(out.String(), "\n") == 2
-		}, limit, poll, "%s %s", out, errs)
+		testtime.UntilNoError(t, "two lines", func() error {
+			if strings.Count(out.String(), "\n") != 2 {
+				return fmt.Errorf("output %q, errors %q", out, errs)
+			}
+			return nil
+		})
 		// Wait for the request that is never answered. Otherwise it could get an answer of the next
 		// round.
 		var asked []string
-		require.Eventually(t, func() bool {
+		testtime.Until(t, "four requests", func() bool {
 			asked = append(asked, s.requests()...)
 			return len(asked) == 4
-		}, limit, poll)
+		})
 		cancel()
 		require.Equal(t, 0, <-done)
 		require.ElementsMatch(t, []string{"set /d/a=1 @6 yes .", "delete /d/a= @8 yes .", ""},
@@ -68,7 +74,12 @@ func TestExecWatchDoesNotWait(t *testing.T) {
 	p.Context = ctx
 	done := make(chan int)
 	go func() { done <- p.Run() }()
-	require.Eventually(t, func() bool { return out.String() == "first\n" }, limit, poll, "%s", errs)
+	testtime.UntilNoError(t, "the first line", func() error {
+		if out.String() != "first\n" {
+			return fmt.Errorf("output %q, errors %q", out, errs)
+		}
+		return nil
+	})
 	cancel()
 	require.Equal(t, 0, <-done)
 }

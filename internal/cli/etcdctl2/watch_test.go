@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const gone = `{"errorCode":401,"message":"The event in requested index is outdated and cleared","cause":"the requested history has been cleared [9/3]","index":10}`
@@ -79,7 +81,7 @@ func TestInterrupt(t *testing.T) {
 		p.Context = ctx
 		done := make(chan int)
 		go func() { done <- p.Run() }()
-		require.Eventually(t, func() bool { return len(s.requests()) > 0 }, limit, poll, line)
+		testtime.Until(t, "a request of "+line, func() bool { return len(s.requests()) > 0 })
 		cancel()
 		require.Equal(t, 0, <-done, line)
 		require.Empty(t, errs.String(), line)

@@ -203,8 +203,9 @@ func TestAnArchiveIsASource(t *testing.T) {
 		p.Run()
 		return out.String()
 	}
-	require.Eventually(t, func() bool { return withoutCluster("get", "ns/shop") != "" },
-		testtime.Patience, 10*time.Millisecond)
+	testtime.Until(t, "the namespace in the archive", func() bool {
+		return withoutCluster("get", "ns/shop") != ""
+	})
 	at := c.setPool("shop/a", 1)
 	want := c.All()
 	c.remove("configmaps/shop/a")

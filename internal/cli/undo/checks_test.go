@@ -95,10 +95,10 @@ func TestUndoWritesNothingUnreadable(t *testing.T) {
 
 // awaitTimes waits until the member knows the times of its new revisions.
 func awaitTimes(m *clitest.Member) {
-	require.Eventually(m.T, func() bool {
+	testtime.Until(m.T, "a change with a time", func() bool {
 		m.Put(0, "k", "")
 		return !strings.Contains(m.OK("history k --limit 1"), "\n-")
-	}, testtime.Patience, 10*time.Millisecond)
+	})
 }
 
 func TestTheLastSecretComesBackUntilAnAPIServerRestarts(t *testing.T) {

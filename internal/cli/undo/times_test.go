@@ -30,10 +30,10 @@ func TestCommandsNameTheRevisionsThatATimeLeavesOpen(t *testing.T) {
 	m := clitest.Start(t, commands, withCountingClock, func(c *cairn.Config) {
 		c.Archive.URL, c.Archive.KeyFile = dir, archive.NoKey
 	})
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a base", func() bool {
 		done, _ := filepath.Glob(dir + "/*/base/*/done")
 		return len(done) > 0
-	}, testtime.Patience, 10*time.Millisecond)
+	})
 	m.Put(0, "k", "v")
 	for _, source := range []string{" --archive " + dir, ""} {
 		listed, _ := m.Run(0, "", "history k -w json --since rev:1"+source)

@@ -124,8 +124,7 @@ func TestUndoOfANamespaceFromAnArchive(t *testing.T) {
 		ok := p.Run() == 0
 		return out.String(), ok
 	}
-	require.Eventually(t, func() bool { _, ok := dump(""); return ok }, testtime.Patience,
-		10*time.Millisecond)
+	testtime.Until(t, "the dump", func() bool { _, ok := dump(""); return ok })
 	want := loseShop(m)
 	_, stderr := m.Run(1, "", undoShop)
 	require.Contains(t, stderr, "runs without --history-keep")

@@ -3,7 +3,6 @@ package diskqueue
 import (
 	"os"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
@@ -59,7 +58,6 @@ func TestAllOfALargePieceIsReadIn(t *testing.T) {
 	require.NoError(t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
 	require.NoError(t, readIn(f, 0, size))
 	// The disk may finish its requests in any order.
-	require.Eventually(t, func() bool { return isCached(f, 0, size) }, testtime.Patience,
-		10*time.Millisecond)
+	testtime.Until(t, "the piece in the cache", func() bool { return isCached(f, 0, size) })
 	require.NoError(t, f.Close())
 }

@@ -167,10 +167,10 @@ func TestSegmentsAreCutAndReleased(t *testing.T) {
 					require.True(t, found)
 				}
 				// one that is being made gets its mode in a moment
-				require.Eventually(t, func() bool {
+				testtime.Until(t, "the mode of "+name, func() bool {
 					info, err := fs.Stat(fs.PathJoin(dir, name))
 					return err == nil && info.Mode().Perm() == vfs.FileMode
-				}, testtime.Patience, time.Millisecond, name)
+				})
 			}
 
 			require.NoError(t, l.Release(n), "nothing is marked")

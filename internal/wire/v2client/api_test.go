@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // The request of each call.
@@ -199,7 +201,7 @@ func TestWatcher(t *testing.T) {
 
 // A watch ends with its context, also during a pause.
 func TestWatcherEndsWithItsContext(t *testing.T) {
-	for _, a := range []answer{{status: 200, late: limit}, {status: 200}} {
+	for _, a := range []answer{{status: 200, late: testtime.Patience}, {status: 200}} {
 		// real time: the call must time out
 		ctx, cancel := context.WithTimeout(context.Background(), 150*time.Millisecond)
 		_, err := connect(t, Config{}, serve(t, a).URL).Watch("k", WatchOptions{}).Next(ctx)

@@ -17,9 +17,6 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// limit is the time limit of every wait in these tests. Only failures reach it.
-const limit = testtime.Patience
-
 // answers is a server with fixed answers that records the requests.
 type answers struct {
 	*httptest.Server
@@ -77,11 +74,7 @@ func (a *answers) requests() []string {
 	return append([]string(nil), a.asked...)
 }
 
-func within(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	t.Cleanup(cancel)
-	return ctx
-}
+var within = testtime.Context
 
 func connect(t *testing.T, cfg Config, endpoints ...string) *Client {
 	t.Helper()
@@ -203,7 +196,7 @@ func TestReasons(t *testing.T) {
 		require.False(t, Unreachable(err))
 	}
 
-	slow := serve(t, answer{status: 200, body: fine, late: limit})
+	slow := serve(t, answer{status: 200, body: fine, late: testtime.Patience})
 	_, err = connect(t, Config{HeaderTimeout: 20 * time.Millisecond}, slow.URL).Get(within(t), "k",
 		GetOptions{})
 	require.EqualError(t, err, unavailable+"; error #0: client: endpoint "+slow.URL+
@@ -213,7 +206,7 @@ func TestReasons(t *testing.T) {
 	// real time: the call must time out
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
-	_, err = connect(t, Config{HeaderTimeout: limit}, slow.URL, slow.URL).Get(ctx, "k",
+	_, err = connect(t, Config{HeaderTimeout: testtime.Patience}, slow.URL, slow.URL).Get(ctx, "k",
 		GetOptions{})
 	require.EqualError(t, err, "context deadline exceeded")
 	require.True(t, Unreachable(err))

@@ -167,11 +167,11 @@ func TestRotation(t *testing.T) {
 		l.Write(record("put", k, k, k, k, k))
 	}
 	require.NoError(t, l.Close())
-	require.Eventually(t, func() bool { // old files are removed in the background
+	testtime.Until(t, "three files", func() bool { // old files are removed in the background
 		files, err := os.ReadDir(dir)
 		require.NoError(t, err)
 		return len(files) == 3
-	}, testtime.Patience, time.Millisecond)
+	})
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	for _, f := range files {
@@ -258,7 +258,7 @@ func TestAFullQueueKeepsCallersWaiting(t *testing.T) {
 		require.LessOrEqual(t, len(l.waiting), maxQueued)
 		return l.space != nil
 	}
-	require.Eventually(t, full, testtime.Patience, time.Millisecond)
+	testtime.Until(t, "a full queue", full)
 	close(d.hang)
 	wg.Wait()
 	require.NoError(t, l.Close())
@@ -278,15 +278,10 @@ func TestDiskErrors(t *testing.T) {
 	l := newLog(cfg, d)
 	settled := func(records, lost float64) {
 		t.Helper()
-		require.Eventually(
-			t,
-			func() bool {
-				return testutil.ToFloat64(l.records) == records &&
-					testutil.ToFloat64(l.losses) == lost
-			},
-			testtime.Patience,
-			time.Millisecond,
-		)
+		testtime.Until(t, "the counts of records and losses", func() bool {
+			return testutil.ToFloat64(l.records) == records &&
+				testutil.ToFloat64(l.losses) == lost
+		})
 	}
 	l.Write(record("put", "a"))
 	settled(1, 0)
@@ -331,11 +326,11 @@ func TestCloseFreesWaiters(t *testing.T) {
 		l.Write(record("put", "b"))
 		close(freed)
 	}()
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a waiter", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return l.space != nil
-	}, testtime.Patience, time.Millisecond)
+	})
 	go func() { closed <- l.Close() }()
 	<-freed
 	close(d.hang)

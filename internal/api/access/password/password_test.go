@@ -87,9 +87,9 @@ func TestOneClientKeepsNobodyWaiting(t *testing.T) {
 	for range mostWaiting {
 		enter("greedy")
 	}
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "a full queue", func() bool {
 		return lines() == mostWaiting
-	}, testtime.Patience, time.Millisecond)
+	})
 	enter("greedy")
 	require.Equal(t, "greedy refused", <-got)
 	enter("other")

@@ -63,8 +63,8 @@ func TestDefragmentFreesDiskSpace(t *testing.T) {
 	release()
 	require.NoError(t, e.Defragment(t.Context())) // while the first is running
 	require.Less(t, e.Size().InUse, before*9/10, "%d bytes before", before)
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the deletion of the files", func() bool {
 		return e.Size().Total < before*9/10
-	}, testtime.Patience, 5*time.Millisecond, "files go later")
+	})
 	require.Equal(t, n, count(t, e))
 }

@@ -1,11 +1,9 @@
 package pebble_test
 
 import (
-	"context"
 	"encoding/binary"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -43,13 +41,13 @@ func TestDefragmentReportsAFullDisk(t *testing.T) {
 					require.NoError(t, e.Flush())
 				}
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-			defer cancel()
+			ctx := testtime.Context(t)
 			fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
 			require.ErrorIs(t, e.Defragment(ctx), syscall.ENOSPC)
 			fs.Clear()
-			require.Eventually(t, func() bool { return e.Defragment(ctx) == nil },
-				testtime.Patience, 5*time.Millisecond, "a failure from before may still arrive")
+			testtime.Until(t, "the end of earlier failures", func() bool {
+				return e.Defragment(ctx) == nil
+			})
 			require.Equal(t, 100, count(t, e))
 		})
 	}

@@ -2,9 +2,6 @@ package pebble
 
 import (
 	"testing"
-	"time"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -14,13 +11,13 @@ import (
 func (e *Engine) HoldDefragmenter(t *testing.T) (release func()) {
 	t.Helper()
 	d := &e.defragmenter
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "an idle defragmenter", func() bool {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		idle := !d.running
 		d.running = true // nobody starts the goroutine while this is set
 		return idle
-	}, testtime.Patience, time.Millisecond)
+	})
 	return func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -41,10 +38,10 @@ func (e *Engine) AwaitDefragmenter(t *testing.T) {
 func (e *Engine) SettledSize(t *testing.T) int64 {
 	t.Helper()
 	e.AwaitDefragmenter(t)
-	require.Eventually(t, func() bool {
+	testtime.Until(t, "the end of merges and statistics", func() bool {
 		m := e.db.Metrics()
 		return m.Compact.NumInProgress == 0 && m.Table.PendingStatsCollectionCount == 0
-	}, testtime.Patience, time.Millisecond)
+	})
 	e.db.TestOnlyWaitForCleaning()
 	return e.Size().Total
 }

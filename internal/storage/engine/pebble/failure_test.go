@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -55,7 +54,7 @@ func TestFullDiskFailsTheFlushAndCanBeSurvived(t *testing.T) {
 	require.Positive(t, count(t, e), "what is there can be read")
 	had := count(t, e)
 	fs.Clear()
-	require.Eventually(t, func() bool { return e.Flush() == nil }, testPatience, testTick)
+	testtime.Until(t, "pebble to try the table again", func() bool { return e.Flush() == nil })
 	require.NoError(t, put(e, "z"))
 	require.Equal(t, had+1, count(t, e))
 	require.NoError(t, e.Flush())
@@ -160,9 +159,3 @@ func TestDamagedTableGivesErrors(t *testing.T) {
 	require.Error(t, err)
 	require.NoError(t, e.Close())
 }
-
-// Pebble tries a failed table again after a pause of its own.
-const (
-	testPatience = testtime.Patience
-	testTick     = 5 * time.Millisecond
-)

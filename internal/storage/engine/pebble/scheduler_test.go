@@ -3,7 +3,6 @@ package pebble
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/stretchr/testify/require"
@@ -53,16 +52,16 @@ func TestMergesWaitForTheFirstChange(t *testing.T) {
 			_, found, err := e.Get(engine.Meta, []byte("a"))
 			require.NoError(t, err)
 			require.True(t, found)
-			require.Eventually(t, func() bool {
+			testtime.Until(t, "pebble to ask for a merge", func() bool {
 				e.merges.mu.Lock()
 				defer e.merges.mu.Unlock()
 				return e.merges.refused
-			}, testtime.Patience, time.Millisecond, "pebble asks for a merge")
+			})
 			require.Zero(t, e.db.Metrics().Compact.NumInProgress)
 			require.False(t, merged())
 			if change != nil {
 				require.NoError(t, change(e))
-				require.Eventually(t, merged, testtime.Patience, time.Millisecond)
+				testtime.Until(t, "the merge", merged)
 			}
 		})
 	}

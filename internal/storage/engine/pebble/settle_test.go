@@ -49,8 +49,9 @@ func recordsAreWrittenOnce(t *testing.T, settle bool) {
 	}
 	require.NoError(t, e.Flush())
 	e.defragmenter.wg.Wait()
-	require.Eventually(t, func() bool { return e.db.Metrics().Compact.NumInProgress == 0 },
-		testtime.Patience, time.Millisecond)
+	testtime.Until(t, "the end of the merges", func() bool {
+		return e.db.Metrics().Compact.NumInProgress == 0
+	})
 	m := e.db.Metrics()
 	merged := uint64(0)
 	for i := range m.Levels {
