@@ -47,6 +47,8 @@ type rig struct {
 	// Bytes that the engine adds to its size. Weigh leaves out the dead ones.
 	live, dead atomic.Int64
 	quota      int64
+	// The largest database that the host compares at its start.
+	checkAtStart int64
 	// Whom the host asks, if anybody.
 	others Others
 	// What connects it to others, if anything.
@@ -114,7 +116,7 @@ func (r *rig) start() {
 		Others:  r.others, Connect: connect,
 		Settings: replica.Settings{Raft: replica.Raft{Tick: 100 * time.Millisecond,
 			ElectionTicks: 10, PreVote: true},
-			Name: "a", ClientURLs: []string{"http://a:2379"},
+			Name: "a", ClientURLs: []string{"http://a:2379"}, CheckAtStart: r.checkAtStart,
 			Version: "3.7.0", MaxRequestBytes: 1 << 20, QuotaBytes: r.quota}})
 	require.NoError(r.t, err)
 }

@@ -177,6 +177,29 @@ func TestNewMembersTellOldOnesOfTheirRemoval(t *testing.T) {
 	})
 }
 
+// Anybody could call at such a port, and say that the member was removed.
+func TestAMemberWithAnOpenPeerPortBelievesNoCaller(t *testing.T) {
+	open := false
+	tell(t, piloted(3, func(_ *virtual.Member, c *config.Config) {
+		if open {
+			c.ClusterSecret += " none"
+		}
+	}), func(t *testing.T, s *story) {
+		_, old := s.recoverAndLoseSurvivor()
+		m := old[0]
+		open = true
+		m.Start()
+		time.Sleep(20 * time.Second)
+		ended, why := m.Ended()
+		require.False(t, ended, "%v", why)
+
+		m.Crash()
+		open = false
+		m.Start()
+		require.ErrorContains(t, s.ended(m), "has said so")
+	})
+}
+
 func TestAnOldQuorumReportsNewMembersAndBelievesTheSurvivor(t *testing.T) {
 	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
 		survivor, old := s.recoverAndLoseSurvivor()

@@ -60,3 +60,40 @@ func TestAQuarantinedMemberLetsTheOthersStandFirst(t *testing.T) {
 		require.NotContains(t, c.m[2].leaders, cluster.ID(2))
 	}
 }
+
+func TestAQuarantinedMemberWaitsAgainAfterItHasPassedItsLogOn(t *testing.T) {
+	c := newLagging(t, false)
+	odd := c.m[2]
+	odd.quarantine()
+	c.cut[1], c.cut[3] = true, true
+	c.run(10 * time.Second)
+
+	exchangeUntil := func(state raft.StateType) {
+		for round := 0; odd.node.role != state; round++ {
+			require.Less(t, round, 1000, "it does not reach %v", state)
+			for _, m := range []*member{c.behind, odd} {
+				m.work()
+				for _, msg := range m.out {
+					if msg.GetTo() != 1 {
+						_ = c.m[msg.GetTo()].node.Receive(msg)
+					}
+				}
+				m.out = nil
+			}
+		}
+	}
+	require.NoError(t, odd.node.raw.Campaign())
+	exchangeUntil(raft.StateLeader)
+
+	// The follower answers late. That silence must not shorten the turn of the others.
+	for range odd.node.cfg.ElectionTicks / 2 {
+		odd.node.Tick(c.now)
+		c.now += tick
+	}
+	exchangeUntil(raft.StateFollower)
+	for range othersStandWithin * odd.node.cfg.ElectionTicks {
+		require.True(t, odd.node.mustNotLead())
+		c.run(tick)
+	}
+	require.False(t, odd.node.mustNotLead())
+}

@@ -99,3 +99,41 @@ func TestOnlyEtcdsHashHasTheNewestRaise(t *testing.T) {
 	tx(func(b engine.Batch) { s.Delete(b, wire.ParseRange([]byte("a"), []byte("z"))) })
 	check(Hashes{Etcd: hashOf(22, 23, 24), WithoutRaise: hashOf(2, 12, 22, 23, 24)})
 }
+
+// A compaction keeps a tombstone at its own revision, and removes the earlier ones.
+func TestTheTallyHasWhatACompactionLeaves(t *testing.T) {
+	eng := mem.New()
+	s, err := Open(eng, nil)
+	require.NoError(t, err)
+	tx := func(f func(b engine.Batch)) {
+		b := eng.NewBatch()
+		f(b)
+		s.End()
+		require.NoError(t, eng.Commit(b))
+	}
+	for _, key := range []string{"lives", "lives", "early", "last"} {
+		tx(func(b engine.Batch) { s.Put(b, []byte(key), []byte("v"), 0) })
+	}
+	tx(func(b engine.Batch) { s.Delete(b, wire.One("early")) })
+	tx(func(b engine.Batch) { s.Delete(b, wire.One("last")) })
+
+	var counted, left engine.Tally
+	records, rev := eng.View(), s.View().Rev()
+	defer records.Release()
+	_, err = s.View().Hash(records, rev, -1, &counted)
+	require.NoError(t, err)
+
+	tx(func(b engine.Batch) { require.NoError(t, s.Compact(b, rev)) })
+	for done := false; !done; {
+		b := eng.NewBatch()
+		_, done, err = s.Step(b, 1)
+		require.NoError(t, err)
+		require.NoError(t, eng.Commit(b))
+	}
+	require.NoError(t, eng.Scan(engine.Key, nil, nil, func(key, value []byte) bool {
+		left.Add(key, value, true)
+		return true
+	}))
+	require.EqualValues(t, 2, left.Parts[0].Records)
+	require.Equal(t, left, counted)
+}

@@ -1,6 +1,7 @@
 package pebble
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -232,6 +233,45 @@ func TestAJoinDoesNotRepeatWhatItCannotImprove(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, now, len(joined)+1)
 	require.Equal(t, joined[0].FileNum, now[0].FileNum, "the full tables were copied again")
+	s.requireRecords()
+}
+
+// stepContext runs a function before each step of a merge, which asks for Err there.
+type stepContext struct {
+	context.Context
+	beforeStep func()
+}
+
+func (c stepContext) Err() error {
+	c.beforeStep()
+	return c.Context.Err()
+}
+
+// The defragmenter has other work, so it must not follow a writer for ever.
+func TestAJoinEndsIfSmallTablesComeFasterThanTheyGo(t *testing.T) {
+	s := openAgingStore(t, vfstest.NewMemory(), Options{})
+	s.HoldDefragmenter(t)
+	crowd := func() {
+		for range 2 * maxSurplus {
+			b := s.NewBatch()
+			b.Set(engine.Key, recordKey(s.next), []byte("small"))
+			s.next++
+			require.NoError(t, s.Commit(b))
+			require.NoError(t, s.Flush())
+			s.moveFresh(t.Context())
+		}
+	}
+	crowd()
+
+	steps := 0
+	require.NoError(t, s.joinTables(stepContext{t.Context(), func() {
+		steps++
+		require.Less(t, steps, 10, "the join goes on without progress")
+		crowd()
+	}}, false))
+	crowded, _, err := s.findCrowded()
+	require.NoError(t, err)
+	require.NotEmpty(t, crowded)
 	s.requireRecords()
 }
 
