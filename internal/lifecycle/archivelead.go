@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // leadEvery is how often a member without a leader compares its log with the archive.
@@ -29,7 +29,7 @@ func (m *Member) watchArchiveLead(ctx context.Context) {
 }
 
 // readArchiveLead compares the log with the archive, and keeps the result for reports.
-func (m *Member) readArchiveLead(ctx context.Context) (lead doctor.ArchiveLead) {
+func (m *Member) readArchiveLead(ctx context.Context) (lead survey.ArchiveLead) {
 	if m.Archive == nil {
 		return lead
 	}
@@ -41,7 +41,7 @@ func (m *Member) readArchiveLead(ctx context.Context) (lead doctor.ArchiveLead) 
 	if me, err := m.Host.Presence(ctx); err != nil {
 		lead.Error = err.Error()
 	} else if h, beyond := archive.Beyond(heads, me.Holds, me.Last); beyond {
-		lead = doctor.ArchiveLead{Timeline: m.Archive.URLOf(h.Timeline), Index: h.Index,
+		lead = survey.ArchiveLead{Timeline: m.Archive.URLOf(h.Timeline), Index: h.Index,
 			Revision: h.Revision, Promoted: h.Promoted, Recovered: h.Replaces(me.Holds)}
 	}
 	m.archiveLead.Store(new(lead))

@@ -11,14 +11,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // mockPeerPort responds as the path of the peer URL says. It opens no socket.
 func mockPeerPort(began time.Time) archiveAsker {
 	return func(q *http.Request) (*http.Response, error) {
-		w, r := httptest.NewRecorder(), doctor.Report{Member: "a"}
+		w, r := httptest.NewRecorder(), survey.Report{Member: "a"}
 		switch strings.Split(q.URL.Path, "/")[1] {
 		case "silent":
 			<-q.Context().Done()
@@ -32,11 +32,11 @@ func mockPeerPort(began time.Time) archiveAsker {
 		case "stranger":
 			r.Member = "b"
 		case "stuck":
-			r.Archive = &doctor.Archive{Waits: true}
+			r.Archive = &survey.Archive{Waits: true}
 		case "slow":
-			r.Archive = &doctor.Archive{Waits: true}
+			r.Archive = &survey.Archive{Waits: true}
 			if time.Since(began) >= sightWithin/2 {
-				r.Archive.Promotion = &doctor.Promotion{}
+				r.Archive.Promotion = &survey.Promotion{}
 			}
 		}
 		err := json.NewEncoder(w).Encode(r)
@@ -45,8 +45,8 @@ func mockPeerPort(began time.Time) archiveAsker {
 }
 
 func TestOnlyAMemberItselfTellsThatItDoesNotWait(t *testing.T) {
-	waits := &doctor.Archive{Waits: true, Promotion: &doctor.Promotion{}}
-	for peers, want := range map[string]*doctor.Archive{
+	waits := &survey.Archive{Waits: true, Promotion: &survey.Promotion{}}
+	for peers, want := range map[string]*survey.Archive{
 		"plain": {}, "etcd": {}, "slow": waits, "silent slow": waits, "etcd slow": waits,
 		"silent": nil, "starting": nil, "refusing": nil, "stranger": nil, "stuck": nil,
 	} {
@@ -57,7 +57,7 @@ func TestOnlyAMemberItselfTellsThatItDoesNotWait(t *testing.T) {
 			}
 			began := time.Now()
 			got := mockPeerPort(began).witness(t.Context(), m)
-			require.Equal(t, doctor.ArchiveWitness{Name: "a", Archive: want}, got, peers)
+			require.Equal(t, survey.ArchiveWitness{Name: "a", Archive: want}, got, peers)
 			require.True(t, want == nil || time.Since(began) < sightWithin, peers)
 		})
 	}

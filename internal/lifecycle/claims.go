@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // After a recovery, the new cluster calls the removed members (see callOutsiders), and says that
@@ -83,7 +83,7 @@ func (m *Member) hearClaim(at bootstrap.Sighting) {
 	}
 	if !slices.Contains(m.secondClusters.recent(), at.URL) {
 		m.Log.Error("a second cluster says that it has removed this member, which goes on",
-			"url", at.URL, "holds", at.Holds.String(), "advice", doctor.SecondClusterAdvice)
+			"url", at.URL, "holds", at.Holds.String(), "advice", survey.SecondClusterAdvice)
 	}
 	m.secondClusters.byURL.put(at.URL, struct{}{}, callerLasts)
 }

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 const (
@@ -25,13 +25,13 @@ const (
 // gateList says when a member may serve. Each gate relies on those before it: the archive is
 // compared with the history that the quorum has, and a cluster that was replaced creates no user.
 func (m *Member) gateList() []gate {
-	all := []gate{{doctor.GateQuorum, m.awaitQuorum, m.missingForQuorum}}
+	all := []gate{{survey.GateQuorum, m.awaitQuorum, m.missingForQuorum}}
 	if m.Archive != nil {
-		all = append(all, gate{doctor.GateArchive, m.checkPromotion,
+		all = append(all, gate{survey.GateArchive, m.checkPromotion,
 			func() string { return "reading in the archive whether a standby has taken over" }})
 	}
 	if m.Config.RootPassword != "" || m.Config.RootPasswordFile != "" {
-		all = append(all, gate{doctor.GateUsers, m.checkUsers,
+		all = append(all, gate{survey.GateUsers, m.checkUsers,
 			func() string { return "turning authentication on" }})
 	}
 	return all
@@ -65,16 +65,16 @@ func newGates(all []gate) *Gates {
 }
 
 // Closed returns the first gate that is closed. It is zero if the member serves.
-func (g *Gates) Closed() doctor.Gate {
+func (g *Gates) Closed() survey.Gate {
 	state := g.state.Load()
 	if state.open == len(g.all) {
-		return doctor.Gate{}
+		return survey.Gate{}
 	}
 	next := g.all[state.open]
 	if state.refusal != nil {
-		return doctor.Gate{Name: next.name, Reason: state.refusal.Error()}
+		return survey.Gate{Name: next.name, Reason: state.refusal.Error()}
 	}
-	return doctor.Gate{Name: next.name, Reason: next.pending()}
+	return survey.Gate{Name: next.name, Reason: next.pending()}
 }
 
 // Reason returns why the member does not serve its clients yet, "" if it does.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 func TestGatesOpenInTheirOrder(t *testing.T) {
@@ -20,14 +20,14 @@ func TestGatesOpenInTheirOrder(t *testing.T) {
 		g := newGates([]gate{{"a", check, pending}, {"b", check, pending}})
 		passed := make(chan error, 1)
 		go func() { passed <- g.pass(t.Context(), nil, slog.New(slog.DiscardHandler)) }()
-		after := func(result error) doctor.Gate {
+		after := func(result error) survey.Gate {
 			results <- result
 			synctest.Wait()
 			return g.Closed()
 		}
-		require.Equal(t, doctor.Gate{Name: "a", Reason: "EOF"}, after(io.EOF))
+		require.Equal(t, survey.Gate{Name: "a", Reason: "EOF"}, after(io.EOF))
 		require.True(t, g.Ahead("b"))
-		require.Equal(t, doctor.Gate{Name: "b", Reason: "checking"}, after(nil))
+		require.Equal(t, survey.Gate{Name: "b", Reason: "checking"}, after(nil))
 		require.False(t, g.Ahead("a"))
 		require.Empty(t, passed)
 		require.Zero(t, after(nil))

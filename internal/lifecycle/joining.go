@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/admin"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
@@ -22,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 const (
@@ -231,7 +231,7 @@ func (j *joining) show(r cluster.JoinResponse) {
 		return
 	}
 	j.logged = time.Now()
-	j.process.Log.Info(doctor.ErrJoiner.Error(), "reason", r.Reason)
+	j.process.Log.Info(survey.ErrJoiner.Error(), "reason", r.Reason)
 	if tell := j.process.Config.Autopilot.Waiting; tell != nil {
 		tell(r.Reason, r.Spare)
 	}
@@ -262,6 +262,6 @@ func (j *joining) peerPages() http.Handler {
 			presence.ServeHTTP(w, r)
 			return
 		}
-		http.Error(w, doctor.ErrJoiner.Error(), http.StatusServiceUnavailable)
+		http.Error(w, survey.ErrJoiner.Error(), http.StatusServiceUnavailable)
 	})
 }

@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 func (m *Member) presence(ctx context.Context) (cluster.Presence, error) {
@@ -46,7 +46,7 @@ func (m *Member) refusalOf(ctx context.Context, q cluster.JoinRequest) string {
 	case len(m.PeerRisks()) > 0:
 		return fmt.Sprintf("the peer port of %s is not protected, so nobody may join: give all "+
 			"members a --cluster-secret-file", m.Config.Name)
-	case m.Gates.Ahead(doctor.GateArchive) || m.Gates.Ahead(doctor.GateUsers):
+	case m.Gates.Ahead(survey.GateArchive) || m.Gates.Ahead(survey.GateUsers):
 		// Without a leader, too: the replica keeps a request, and could act on it a moment later.
 		if m.Host.Leader() == 0 {
 			return "the cluster has no leader, and autopilot does nothing without a majority"
@@ -67,14 +67,14 @@ func (m *Member) refusalOf(ctx context.Context, q cluster.JoinRequest) string {
 }
 
 // autopilotReport is nil without --autopilot, unless a joiner waits for it.
-func (m *Member) autopilotReport() *doctor.Autopilot {
+func (m *Member) autopilotReport() *survey.Autopilot {
 	cfg, outlook := &m.Config.Autopilot, m.Host.Outlook()
 	if !cfg.Enabled && len(outlook.Waits) == 0 {
 		return nil
 	}
 	founds := cfg.Enabled && (m.Config.InitialCluster != "" || len(cfg.Join) == 0) &&
 		!m.permissionEnded()
-	r := &doctor.Autopilot{Enabled: cfg.Enabled, Zone: cfg.Zone,
+	r := &survey.Autopilot{Enabled: cfg.Enabled, Zone: cfg.Zone,
 		FailureTolerance: outlook.FailureTolerance, Size: m.Host.View().Cluster.Charter().Size}
 	if m.Host.Leader() == m.Host.MemberID() { // spares ask only the leader
 		r.SilentSpares = m.knownSpares.silent(m.Host.View().Cluster)
@@ -82,7 +82,7 @@ func (m *Member) autopilotReport() *doctor.Autopilot {
 	r.OutgrownList = founds && m.Bootstrap.Outgrown(m.Host.View().Cluster.Members())
 	r.MayFound = founds && cfg.FoundUntil.IsZero() && m.Bootstrap.Founds()
 	for _, w := range outlook.Waits {
-		r.Waits = append(r.Waits, doctor.Wait{ID: w.ID.String(), Name: w.Name, Zone: w.Zone,
+		r.Waits = append(r.Waits, survey.Wait{ID: w.ID.String(), Name: w.Name, Zone: w.Zone,
 			Spare: w.Spare, Reason: w.Reason, Size: w.Size, Readiness: m.spares.of(w.ID)})
 	}
 	return r

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/api/access/password"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // Parts are those of a member that has opened its data.
@@ -19,8 +19,8 @@ type Parts struct {
 	Peers     *peer.Transport
 	Passwords *password.Checker
 	// Report returns the whole report of the member, and ArchiveReport the part of its shipper.
-	Report        func() *doctor.Report
-	ArchiveReport func() *doctor.Archive
+	Report        func() *survey.Report
+	ArchiveReport func() *survey.Archive
 	// ReadPromotion is archive.Shipper.ReadPromotionAtStart.
 	ReadPromotion func(context.Context) error
 }
@@ -32,9 +32,9 @@ type Member struct {
 	Gates *Gates
 
 	start          *Start
-	archiveAllows  atomic.Bool // the opposite of doctor.Archive.Waits
-	archiveLead    atomic.Pointer[doctor.ArchiveLead]
-	move           atomic.Pointer[doctor.Move]
+	archiveAllows  atomic.Bool // the opposite of survey.Archive.Waits
+	archiveLead    atomic.Pointer[survey.ArchiveLead]
+	move           atomic.Pointer[survey.Move]
 	spares         toldReadiness
 	knownSpares    knownSpares
 	callers        callerList
@@ -83,7 +83,7 @@ func (m *Member) AwaitGates(ctx context.Context) error {
 }
 
 // Describe adds the state of the life cycle to a report.
-func (m *Member) Describe(r *doctor.Report) {
+func (m *Member) Describe(r *survey.Report) {
 	r.Archive, r.Autopilot, r.Move = m.archiveReport(), m.autopilotReport(), m.openMove()
 	r.Gate, r.SecondClusters = m.Gates.Closed(), m.secondClusters.recent()
 	lead := m.archiveLead.Load()
@@ -97,7 +97,7 @@ func (m *Member) Describe(r *doctor.Report) {
 func (m *Member) WaitsAt() string {
 	closed := m.Gates.Closed().Name
 	if closed == "" && m.checkConnections() != nil {
-		return doctor.GateQuorum
+		return survey.GateQuorum
 	}
 	return closed
 }

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // moveCheckEvery is the time between two checks of a member's own peer URLs.
@@ -23,7 +23,7 @@ func (m *Member) watchAddress(ctx context.Context) {
 		return // later starts need not have the option
 	}
 	for listed := m.listedURLs(); listed != nil && !slices.Equal(listed, own); {
-		m.checkAddress(ctx, &doctor.Move{Listed: listed, Actual: own})
+		m.checkAddress(ctx, &survey.Move{Listed: listed, Actual: own})
 		if clock.Sleep(ctx, moveCheckEvery) != nil {
 			return
 		}
@@ -33,7 +33,7 @@ func (m *Member) watchAddress(ctx context.Context) {
 
 // checkAddress calls this member at both addresses. Different texts prove nothing: the option may
 // be outdated, or have another name of the same host.
-func (m *Member) checkAddress(ctx context.Context, move *doctor.Move) {
+func (m *Member) checkAddress(ctx context.Context, move *survey.Move) {
 	me := m.Host.MemberID()
 	answers := func(urls []string) bool {
 		w, err := m.Others.Witness(ctx, m.Host.ClusterID(), cluster.Member{ID: me, PeerURLs: urls})
@@ -55,7 +55,7 @@ func (m *Member) listedURLs() []string {
 }
 
 // openMove returns the move of this member, unless the list of members has changed since.
-func (m *Member) openMove() *doctor.Move {
+func (m *Member) openMove() *survey.Move {
 	if move := m.move.Load(); move != nil && slices.Equal(move.Listed, m.listedURLs()) {
 		return move
 	}

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
@@ -16,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // Process has the parts of a member that exist before it has opened its data.
@@ -31,7 +31,7 @@ type Process struct {
 	PeerRisks func() []string
 	// CheckPeerTLS returns an error if a cluster of this size cannot work with the TLS options.
 	CheckPeerTLS func(members int) error
-	Certificates func() []doctor.Certificate
+	Certificates func() []survey.Certificate
 	// OpenJoinerPorts serves pages at the ports of the member while it has no cluster.
 	OpenJoinerPorts func(forClients, forPeers http.Handler) (closePorts func() error, _ error)
 }

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // checkPromotion is the gate for a member whose cluster may have been replaced by its standbys
@@ -24,7 +24,7 @@ func (m *Member) checkPromotion(ctx context.Context) error {
 		return nil
 	}
 	witnesses := m.askAboutArchive(ctx)
-	if err := doctor.JudgeStartWithoutArchive(witnesses); err != nil {
+	if err := survey.JudgeStartWithoutArchive(witnesses); err != nil {
 		return fmt.Errorf("this member cannot read the archive (%w), and %w", readErr, err)
 	}
 	if !errors.Is(readErr, archive.ErrNoOwnTimeline) { // each new archive begins like that
@@ -35,7 +35,7 @@ func (m *Member) checkPromotion(ctx context.Context) error {
 }
 
 // archiveReport is nil without an archive.
-func (m *Member) archiveReport() *doctor.Archive {
+func (m *Member) archiveReport() *survey.Archive {
 	r := m.ArchiveReport()
 	if r != nil {
 		r.Waits = !m.archiveAllows.Load()

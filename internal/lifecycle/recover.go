@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // This file has the member's end of "cairn recover". The recovery itself is a start with
@@ -67,10 +67,10 @@ func (m *Member) planRecovery(ctx context.Context, q peer.RecoveryRequest) peer.
 	reading, cancel := context.WithTimeout(ctx, archiveEvery)
 	defer cancel()
 	own.Position, own.Last, own.ArchiveLead = &me.Holds, me.Last, m.readArchiveLead(reading)
-	visits := peerSurveyor{m.Others, r.Cluster}.around(ctx, doctor.Visit{
+	visits := peerSurveyor{m.Others, r.Cluster}.around(ctx, survey.Visit{
 		Endpoint: m.Config.InitialAdvertisePeerURLs[0].String(), Report: own, Knows: me.Knows})
 	visits[0].Quorum = m.confirmsLeader(ctx)
-	verdict := doctor.JudgeRecovery(visits)
+	verdict := survey.JudgeRecovery(visits)
 	r.Refusal, r.Objections = recoveryRefusal(verdict, q.Overrule), verdict.Objections
 	for _, v := range visits {
 		if !q.Begin || r.Refusal != "" || v.Report == nil || v.Report.Member == own.Member {
@@ -85,7 +85,7 @@ func (m *Member) planRecovery(ctx context.Context, q peer.RecoveryRequest) peer.
 }
 
 // recoveryRefusal returns "" if the recovery may go on.
-func recoveryRefusal(verdict doctor.Recovery, overrule bool) string {
+func recoveryRefusal(verdict survey.Recovery, overrule bool) string {
 	if verdict.Refusal != "" || overrule || len(verdict.Objections) == 0 {
 		return verdict.Refusal
 	}

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 const (
@@ -32,7 +32,7 @@ var errQuorumReturned = errors.New("the quorum has returned, so there is nothing
 // Consent has the flags of "cairn recover".
 type Consent struct {
 	Yes      bool // the data of the silent members are gone for good
-	Overrule bool // the objections of doctor.Recovery are only warnings
+	Overrule bool // the objections of survey.Recovery are only warnings
 }
 
 // RunRecover makes the running member with these options the only one of its cluster, and waits
@@ -107,13 +107,13 @@ func askToRecover(
 // which may reach members that the survivor does not. The survivor may also run an earlier release.
 func judgeFromHere(
 	ctx context.Context, ask *peer.Client, url string, plan peer.Recovery, overrule bool,
-) (verdict doctor.Recovery, _ error) {
+) (verdict survey.Recovery, _ error) {
 	surveyor := peerSurveyor{ask, plan.Cluster}
 	survivor := surveyor.visit(ctx, url, PlanWithin)
 	if survivor.Report == nil || survivor.Report.Position == nil {
 		return verdict, fmt.Errorf("%s does not tell its state now. Run the command again", plan.Name)
 	}
-	verdict = doctor.JudgeRecovery(surveyor.around(ctx, survivor))
+	verdict = survey.JudgeRecovery(surveyor.around(ctx, survivor))
 	if why := recoveryRefusal(verdict, overrule); why != "" {
 		return verdict, fmt.Errorf("%s does not recover: %s", plan.Name, why)
 	}

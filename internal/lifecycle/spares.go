@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -39,13 +39,13 @@ type selfCheck struct {
 	err     error
 }
 
-// readiness returns the doctor.Readiness for a request to join. It does not wait for the store.
+// readiness returns the survey.Readiness for a request to join. It does not wait for the store.
 func (c *selfCheck) readiness() json.RawMessage {
-	r := doctor.Readiness{Certificates: c.process.Certificates(), Protocol: int(wire.CurrentLevel)}
+	r := survey.Readiness{Certificates: c.process.Certificates(), Protocol: int(wire.CurrentLevel)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if a := c.archive; a != nil {
-		r.Archive = &doctor.Archive{URL: a.URL, Keys: a.Keys.Fingerprints(), Timelines: c.ends}
+		r.Archive = &survey.Archive{URL: a.URL, Keys: a.Keys.Fingerprints(), Timelines: c.ends}
 		if !c.read.IsZero() {
 			r.Archive.Age = time.Since(c.read).Seconds()
 		}
@@ -89,7 +89,7 @@ func (c *selfCheck) mark(pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.mu.Lock()
 		if c.spareOf != 0 {
-			w.Header().Set(doctor.SpareHeader, c.spareOf.String())
+			w.Header().Set(survey.SpareHeader, c.spareOf.String())
 		}
 		c.mu.Unlock()
 		pages.ServeHTTP(w, r)
@@ -98,17 +98,17 @@ func (c *selfCheck) mark(pages http.Handler) http.Handler {
 
 // toldReadiness is what the processes that ask this member for a place have said of themselves.
 type toldReadiness struct {
-	byID expiringMap[cluster.ID, *doctor.Readiness]
+	byID expiringMap[cluster.ID, *survey.Readiness]
 }
 
 func (t *toldReadiness) note(q cluster.JoinRequest) {
-	var r *doctor.Readiness
+	var r *survey.Readiness
 	if json.Unmarshal(q.Readiness, &r) == nil {
 		t.byID.put(q.ID, r, callerLasts)
 	}
 }
 
-func (t *toldReadiness) of(id cluster.ID) *doctor.Readiness { return t.byID.current()[id].value }
+func (t *toldReadiness) of(id cluster.ID) *survey.Readiness { return t.byID.current()[id].value }
 
 // knownSpares remembers the spares that have waited at this member, so that the doctor can miss
 // one.

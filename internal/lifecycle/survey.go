@@ -8,15 +8,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// peerSurveyor makes a doctor.Survey at the peer ports, because a member without a quorum cannot
+// peerSurveyor makes a survey.Survey at the peer ports, because a member without a quorum cannot
 // log a user in.
 type peerSurveyor struct {
 	ask     *peer.Client
@@ -24,29 +24,29 @@ type peerSurveyor struct {
 }
 
 // around returns the visit to a member, and then those to all others that anybody knows.
-func (p peerSurveyor) around(ctx context.Context, first doctor.Visit) []doctor.Visit {
-	visit := func(url string) doctor.Visit {
+func (p peerSurveyor) around(ctx context.Context, first survey.Visit) []survey.Visit {
+	visit := func(url string) survey.Visit {
 		if url == first.Endpoint {
 			return first
 		}
 		return p.visit(ctx, url, sightWithin)
 	}
-	return doctor.Survey([]string{first.Endpoint}, doctor.NextPeerURLs, visit)
+	return survey.Survey([]string{first.Endpoint}, survey.NextPeerURLs, visit)
 }
 
 // visit waits up to within for each response that needs no quorum.
-func (p peerSurveyor) visit(ctx context.Context, url string, within time.Duration) doctor.Visit {
+func (p peerSurveyor) visit(ctx context.Context, url string, within time.Duration) survey.Visit {
 	sighting, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	at, err := p.ask.Presence(sighting, url)
-	v := doctor.Visit{Endpoint: url, Err: err, Fault: peer.FaultOf(err)}
+	v := survey.Visit{Endpoint: url, Err: err, Fault: peer.FaultOf(err)}
 	switch {
 	case v.Fault != "":
 	case err != nil:
 		v.Report = p.listOnly(ctx, url)
 		v.Quorum = v.Report != nil && hasQuorum(ctx, p.ask, url)
 	case at.Cluster == 0:
-		v.Err, v.Knows = doctor.ErrJoiner, at.Knows
+		v.Err, v.Knows = survey.ErrJoiner, at.Knows
 	case at.Cluster != p.cluster:
 		v.Err, v.Fault = errors.New("it belongs to another cluster"), wire.LinkOtherCluster
 	default:
@@ -54,7 +54,7 @@ func (p peerSurveyor) visit(ctx context.Context, url string, within time.Duratio
 		defer cancel()
 		r, err := inspect.ReportAt(asking, p.ask.Open, url)
 		if err != nil { // without its alarms, its position says too little
-			r = &doctor.Report{Member: at.ID.String(), Name: at.Name, Cluster: at.Cluster.String(),
+			r = &survey.Report{Member: at.ID.String(), Name: at.Name, Cluster: at.Cluster.String(),
 				Members: listOf(at.Members)}
 		} else {
 			r.Position, r.Last = &at.Holds, at.Last
@@ -67,14 +67,14 @@ func (p peerSurveyor) visit(ctx context.Context, url string, within time.Duratio
 
 // listOnly returns what an etcd tells, too, and a member that hangs. It is nil if no member of the
 // cluster answers.
-func (p peerSurveyor) listOnly(ctx context.Context, url string) *doctor.Report {
+func (p peerSurveyor) listOnly(ctx context.Context, url string) *survey.Report {
 	ctx, cancel := context.WithTimeout(ctx, bootstrap.AskWithin-sightWithin)
 	defer cancel()
 	id, members, err := p.ask.Members(ctx, url)
 	if err != nil || id != p.cluster {
 		return nil
 	}
-	r := &doctor.Report{Member: url, Name: url, Cluster: id.String(), Members: listOf(members)}
+	r := &survey.Report{Member: url, Name: url, Cluster: id.String(), Members: listOf(members)}
 	for _, m := range r.Members {
 		if slices.Contains(m.PeerURLs, url) {
 			r.Member, r.Name = m.ID, m.Name
@@ -83,9 +83,9 @@ func (p peerSurveyor) listOnly(ctx context.Context, url string) *doctor.Report {
 	return r
 }
 
-func listOf(members []cluster.Member) (list []doctor.Member) {
+func listOf(members []cluster.Member) (list []survey.Member) {
 	for _, m := range members {
-		list = append(list, doctor.Member{ID: m.ID.String(), Name: m.Name, Learner: m.IsLearner,
+		list = append(list, survey.Member{ID: m.ID.String(), Name: m.Name, Learner: m.IsLearner,
 			PeerURLs: m.PeerURLs})
 	}
 	return list

@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/host"
@@ -16,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/internal/storage/objects/byurl"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 const (
@@ -87,7 +87,7 @@ type readyHost struct {
 
 // ready is false while the member may have to wait because of a promotion. A new timeline would
 // then compete with that of the standbys.
-func (h readyHost) ready() bool { return !h.gates.Ahead(doctor.GateArchive) }
+func (h readyHost) ready() bool { return !h.gates.Ahead(survey.GateArchive) }
 
 func (h readyHost) IsLeader() bool            { return h.ready() && h.Host.IsLeader() }
 func (h readyHost) History() *history.History { return h.View().History }
@@ -127,7 +127,7 @@ func (s *Server) startShipper(a *archive.Archive) {
 	}, func() float64 { return float64(s.shipper.Failures()) }))
 }
 
-func (s *Server) archiveReport() *doctor.Archive {
+func (s *Server) archiveReport() *survey.Archive {
 	if s.shipper == nil {
 		return nil
 	}
@@ -138,11 +138,11 @@ func (s *Server) archiveReport() *doctor.Archive {
 		return err.Error()
 	}
 	status, d, c := s.shipper.Status(), s.shipper.Details(), s.cfg.Archive
-	r := &doctor.Archive{Delay: status.Delay.Seconds(), LastError: text(status.Err),
+	r := &survey.Archive{Delay: status.Delay.Seconds(), LastError: text(status.Err),
 		Shared: status.Shared, URL: c.URL, KeyFile: c.KeyFile,
 		Keys: s.shipper.Archive.Keys.Fingerprints(), Timelines: d.Timelines, Forks: d.Forks,
 		ReadError: text(d.ReadErr), UpkeepError: text(d.UpkeepErr)}
-	r.Promotion = (*doctor.Promotion)(s.shipper.Promotion())
+	r.Promotion = (*survey.Promotion)(s.shipper.Promotion())
 	if !d.Since.IsZero() {
 		r.Age = time.Since(d.Since).Seconds()
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/admin"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	v2 "github.com/cairn-kv/cairn/internal/api/v2"
@@ -18,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/webundo"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // web has the handlers of all pages.
@@ -50,7 +50,7 @@ func (s *Server) web() (*web, error) {
 	pages.Routes(clients)
 	pages.MetricsRoutes(metrics)
 	for _, mux := range []*access.Mux{clients, metrics} {
-		mux.Handle(doctor.Path, s.report())
+		mux.Handle(survey.Path, s.report())
 	}
 	var keys http.Handler // /v2/keys; nil if the v2 API is off
 	if s.cfg.EnableV2 {

@@ -12,7 +12,6 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
@@ -28,6 +27,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // memberData is the log and the state of a member, both open.
@@ -75,7 +75,7 @@ func (s *Server) open(ctx context.Context, joined *bootstrap.Cluster) error {
 		s.samples, s.owners = &access.Samples{}, &access.Owners{}
 	}
 	s.rpc = s.newRPC()
-	if s.life.Gates.Ahead(doctor.GateUsers) {
+	if s.life.Gates.Ahead(survey.GateUsers) {
 		s.rpc.ExpectUsers()
 	}
 	s.rpc.RegisterHealer(s)

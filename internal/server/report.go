@@ -9,12 +9,12 @@ import (
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/api/admin"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -59,18 +59,18 @@ func (s *Server) certificateEnds() (first time.Time) {
 	return first
 }
 
-func (t tlsSources) certificates() []doctor.Certificate {
+func (t tlsSources) certificates() []survey.Certificate {
 	return append(certificatesOf("--", t.clients), certificatesOf("--peer-", t.peers)...)
 }
 
 // certificatesOf returns the end of each file of a port. prefix begins the names of its flags.
-func certificatesOf(prefix string, files *tlsfiles.Source) (out []doctor.Certificate) {
+func certificatesOf(prefix string, files *tlsfiles.Source) (out []survey.Certificate) {
 	if files == nil {
 		return nil
 	}
 	byEnd := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 	add := func(flag string, c *x509.Certificate) {
-		out = append(out, doctor.CertificateOf(prefix+flag, c))
+		out = append(out, survey.CertificateOf(prefix+flag, c))
 	}
 	all := files.Certificates()
 	if len(all.Own) > 0 {
@@ -97,13 +97,13 @@ func certificatesOf(prefix string, files *tlsfiles.Source) (out []doctor.Certifi
 // keyOverhead is a generous estimate of the bytes that the database adds to a key and its value.
 const keyOverhead = 100
 
-func (s *Server) historyReport() *doctor.History {
+func (s *Server) historyReport() *survey.History {
 	v := s.host.View()
 	if v.Tree.Len() > 0 {
 		return nil // the size of v2 keys is not known, and they are no history
 	}
 	keep, _ := s.cfg.Retention() // the start has checked it
-	return &doctor.History{
+	return &survey.History{
 		Revision:  v.KV.Rev(),
 		Compacted: max(0, v.KV.CompactRev()),
 		Live:      s.host.Stored(v.KV.Bytes(wire.Range{}) + keyOverhead*int64(v.KV.Keys())),
@@ -111,10 +111,10 @@ func (s *Server) historyReport() *doctor.History {
 	}
 }
 
-func (s *Server) indexReport() doctor.Index {
+func (s *Server) indexReport() survey.Index {
 	kv, index := s.host.KV(), s.host.Index()
 	keys := int64(kv.Keys())
-	return doctor.Index{Bytes: index.Bytes, Planned: s.host.PlannedIndex(), Limit: index.Limit,
+	return survey.Index{Bytes: index.Bytes, Planned: s.host.PlannedIndex(), Limit: index.Limit,
 		Keys: keys, OldVersions: kv.Memory().Versions - keys}
 }
 
@@ -128,16 +128,16 @@ func (s *Server) etcdSize() int64 {
 }
 
 // ownReport returns the part of the report for "cairn doctor" that does not come from the host.
-func (s *Server) ownReport() doctor.Report {
+func (s *Server) ownReport() survey.Report {
 	n, p99, longest := s.syncs.Last()
-	r := doctor.Report{
+	r := survey.Report{
 		Name:      s.cfg.Name,
-		Server:    doctor.Cairn,
+		Server:    survey.Cairn,
 		Version:   Version,
 		Release:   buildinfo.Read().Short(),
 		Protocol:  int(wire.CurrentLevel),
 		Quota:     max(0, s.cfg.QuotaBackendBytes),
-		Sync:      doctor.Sync{Count: n, P99: p99.Seconds(), Longest: longest.Seconds()},
+		Sync:      survey.Sync{Count: n, P99: p99.Seconds(), Longest: longest.Seconds()},
 		PeerRisks: s.peerRisks(),
 		Uptime:    time.Since(s.started).Seconds(),
 		Watchers:  int64(s.host.Hub().Stats().Watchers),
@@ -180,7 +180,7 @@ func (s *Server) ownReport() doctor.Report {
 		if p.Temporary {
 			continue
 		}
-		out := doctor.Peer{
+		out := survey.Peer{
 			ID:        p.ID.String(),
 			Active:    p.Active,
 			Since:     p.ActiveSince,

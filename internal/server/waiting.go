@@ -2,8 +2,8 @@ package server
 
 import (
 	"github.com/cairn-kv/cairn/internal/api/access/address"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/fair"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // queues returns the state of the queues in which clients take turns.
@@ -15,10 +15,10 @@ func (s *Server) queues() []fair.Queue {
 	return all
 }
 
-func waitingReport(queues []fair.Queue) (all []doctor.Waiting) {
+func waitingReport(queues []fair.Queue) (all []survey.Waiting) {
 	for _, q := range queues {
 		for _, w := range q.Longest {
-			x := doctor.Waiting{Queue: q.Name, Client: address.Host(w.Connection),
+			x := survey.Waiting{Queue: q.Name, Client: address.Host(w.Connection),
 				Connection: w.Connection, Calls: w.Calls, Seconds: w.Longest.Seconds()}
 			if w.Client != x.Client {
 				x.User = w.Client

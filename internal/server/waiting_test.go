@@ -6,9 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/fair"
 	"github.com/cairn-kv/cairn/internal/base/turns"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // Metrics need no user, and each user can read the field Client of the report.
@@ -17,7 +17,7 @@ func TestAWaitingUserIsShownAsAnAddress(t *testing.T) {
 		{Client: "payroll", Connection: "10.0.0.9:2", Calls: 3},
 		{Client: "10.0.0.9", Connection: "10.0.0.9:3", Calls: 2},
 	}}}}
-	require.Equal(t, []doctor.Waiting{
+	require.Equal(t, []survey.Waiting{
 		{Queue: "reads", Client: "10.0.0.9", User: "payroll", Connection: "10.0.0.9:2", Calls: 3},
 		{Queue: "reads", Client: "10.0.0.9", Connection: "10.0.0.9:3", Calls: 2},
 	}, waitingReport(queues))

@@ -22,12 +22,16 @@ const impure = "context log log/slog math/rand math/rand/v2 net net/http os " +
 
 // layers lists the folders from the top down. A package imports only its own layer and those below.
 var layers = strings.Fields(`docs deploy examples test cmd cairntest . internal/cli internal/server
-	internal/lifecycle internal/config internal/api internal/undo internal/host internal/archive
-	internal/replica internal/peer internal/watch internal/datadir internal/state internal/storage
-	client internal/wire internal/base console api`)
+	internal/lifecycle internal/config internal/api internal/survey internal/undo internal/host
+	internal/archive internal/replica internal/peer internal/watch internal/datadir internal/state
+	internal/storage client internal/wire internal/base console api`)
 
 // never lists what a layer must not import, although it is below. A layer stands for its packages.
 var never = map[string]struct{ imports, why string }{
+	"internal/lifecycle": {module + "/internal/api/doctor",
+		"a change of the doctor's advice must not change a start"},
+	"internal/survey": {"internal/host internal/replica internal/peer internal/datadir client",
+		"a survey judges reports; its caller fetches them"},
 	"internal/api": {"internal/host internal/replica internal/peer internal/datadir",
 		"the API sees a member through interfaces of its own"},
 	"internal/undo": {"internal/host internal/replica internal/peer internal/datadir internal/state",

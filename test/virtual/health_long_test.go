@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -30,10 +31,10 @@ func putEach(t *testing.T, k *clientv3.Client, pause time.Duration, bytes int) {
 	}()
 }
 
-func reportOf(t *testing.T, m *virtual.Member) *doctor.Report {
-	status, body := m.Get(doctor.Path)
+func reportOf(t *testing.T, m *virtual.Member) *survey.Report {
+	status, body := m.Get(survey.Path)
 	require.Equal(t, http.StatusOK, status)
-	r := new(doctor.Report)
+	r := new(survey.Report)
 	require.NoError(t, json.Unmarshal([]byte(body), r))
 	return r
 }
@@ -87,9 +88,9 @@ func ask(t *testing.T, c *virtual.Cluster, m, leader *virtual.Member) (j judges)
 	_, err := fmt.Sscan(rest, &j.tolerance)
 	require.NoError(t, err)
 
-	var visits []doctor.Visit
+	var visits []survey.Visit
 	for _, x := range c.Members {
-		visits = append(visits, doctor.Visit{Endpoint: x.URL(), Report: reportOf(t, x)})
+		visits = append(visits, survey.Visit{Endpoint: x.URL(), Report: reportOf(t, x)})
 	}
 	own := visits[slices.Index(c.Members, m)]
 	j.status = own.Trouble()
@@ -178,7 +179,7 @@ func TestEquallySlowDisksKeepTheirLeaderAndElectTheNext(t *testing.T) {
 					time.Sleep(time.Second)
 					for _, m := range c.Members {
 						r := reportOf(t, m)
-						require.Equal(t, &doctor.Health{}, r.Health, m.Name)
+						require.Equal(t, &survey.Health{}, r.Health, m.Name)
 						require.Equal(t, m == leader, r.IsLeader, m.Name)
 						require.Equal(t, term, r.Term)
 					}

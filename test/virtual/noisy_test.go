@@ -17,7 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
@@ -149,7 +149,7 @@ func TestANoisyClientSlowsOnlyItself(t *testing.T) {
 		_, metrics := at.Get("/metrics")
 		require.Regexp(t,
 			`cairn_turn_client_waiting_calls\{client="127[.\d]+",queue="writes"\} \d\d\d`, metrics)
-		_, report := at.Get(doctor.Path)
+		_, report := at.Get(survey.Path)
 		require.Regexp(t, `"queue":\s*"writes",\s*"client":\s*"127[.\d]+"`, report)
 
 		leave()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -40,7 +41,7 @@ func (o *operator) statusBecomesOK() {
 	o.await("the status is ok", func() bool {
 		visits := o.survey(o.Leader())
 		return len(visits) == o.size && !slices.ContainsFunc(visits,
-			func(v doctor.Visit) bool { return v.TroubleAmong(visits) != "" })
+			func(v survey.Visit) bool { return v.TroubleAmong(visits) != "" })
 	})
 }
 

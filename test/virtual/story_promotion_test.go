@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -38,8 +39,8 @@ func (s *story) promoteStandbys(crashed ...*virtual.Member) *archive.Timeline {
 func (s *story) awaitStatus(trouble string) {
 	for _, m := range s.Members {
 		s.await(m.Name+" has the state "+trouble, func() bool {
-			_, page := m.Get(doctor.Path)
-			v := doctor.Visit{Report: &doctor.Report{}}
+			_, page := m.Get(survey.Path)
+			v := survey.Visit{Report: &survey.Report{}}
 			return json.Unmarshal([]byte(page), v.Report) == nil && v.Trouble() == trouble
 		})
 	}
@@ -182,9 +183,9 @@ func TestAMemberThatHasNotReadTheArchiveSaysThatItWaits(t *testing.T) {
 	tell(t, virtual.Features{Archive: true}, func(t *testing.T, s *story) {
 		s.promoteStandbys(s.Members...)
 		s.Members[0].Start()
-		var r doctor.Report
+		var r survey.Report
 		s.await("the member has a report", func() bool {
-			_, page := s.Members[0].Get(doctor.Path)
+			_, page := s.Members[0].Get(survey.Path)
 			return json.Unmarshal([]byte(page), &r) == nil && r.Archive != nil
 		})
 		require.True(t, r.Archive.StillReads())

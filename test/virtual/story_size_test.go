@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -110,9 +111,9 @@ func TestTheDoctorSaysThatAClusterIsBelowItsSize(t *testing.T) {
 	tell(t, f, func(t *testing.T, s *story) {
 		all := s.Members[:3]
 		findings := func(running ...*virtual.Member) (text string) {
-			var visits []doctor.Visit
+			var visits []survey.Visit
 			for _, m := range running {
-				visits = append(visits, doctor.Visit{Endpoint: m.URL(), Report: reportOf(t, m)})
+				visits = append(visits, survey.Visit{Endpoint: m.URL(), Report: reportOf(t, m)})
 			}
 			for _, f := range doctor.Judge(visits, time.Now()) {
 				text += f.Code + ": " + f.What + ": " + f.Advice + "\n"

@@ -17,22 +17,23 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
 // survey returns what "cairn status" and "cairn doctor" get from some endpoints. It leaves out the
 // silent ones, so that these are not the reason for a failure.
-func (s *story) survey(members ...*virtual.Member) []doctor.Visit {
+func (s *story) survey(members ...*virtual.Member) []survey.Visit {
 	var urls []string
 	for _, m := range members {
 		urls = append(urls, m.URL())
 	}
 	web := s.HTTP()
 	web.Timeout = 5 * time.Second
-	visits := doctor.Survey(urls, doctor.NextClientURLs, func(url string) doctor.Visit {
-		v := doctor.Visit{Endpoint: url}
-		request, _ := http.NewRequest(http.MethodGet, url+doctor.Path, nil) // the URL is valid
+	visits := survey.Survey(urls, survey.NextClientURLs, func(url string) survey.Visit {
+		v := survey.Visit{Endpoint: url}
+		request, _ := http.NewRequest(http.MethodGet, url+survey.Path, nil) // the URL is valid
 		request.SetBasicAuth(virtual.User, virtual.Password)
 		response, err := web.Do(request)
 		if err != nil {
@@ -44,7 +45,7 @@ func (s *story) survey(members ...*virtual.Member) []doctor.Visit {
 		v.Err = errors.Join(err, response.Body.Close())
 		return v
 	})
-	return slices.DeleteFunc(visits, func(v doctor.Visit) bool { return v.Report == nil })
+	return slices.DeleteFunc(visits, func(v survey.Visit) bool { return v.Report == nil })
 }
 
 // refusesRecovery waits until a member has noticed its loss, and checks the reason.

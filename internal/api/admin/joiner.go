@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 // JoinerPages returns the pages of a member that has no cluster yet. It is alive, and not ready.
 func JoinerPages(reason func() string, found http.HandlerFunc, metrics http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch path, text := r.URL.Path, doctor.ErrJoiner.Error()+": "+reason(); {
+		switch path, text := r.URL.Path, survey.ErrJoiner.Error()+": "+reason(); {
 		case strings.HasPrefix(path, "/livez"):
 			_, _ = io.WriteString(w, "ok\n")
 		case path == FoundPath && r.Method == http.MethodPut:

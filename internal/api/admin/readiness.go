@@ -5,13 +5,13 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // Gates knows whether a member serves its clients yet.
 type Gates interface {
 	// Closed is zero if it does.
-	Closed() doctor.Gate
+	Closed() survey.Gate
 	// WaitIsOver returns a channel that is closed when clients need not wait any longer.
 	WaitIsOver() <-chan struct{}
 }
@@ -52,7 +52,7 @@ func Guard(gates Gates, next http.Handler) http.Handler {
 
 // aboutProcess reports whether a page is useful while the member waits for others.
 func aboutProcess(path string) bool {
-	return path == "/version" || path == "/metrics" || path == doctor.Path ||
+	return path == "/version" || path == "/metrics" || path == survey.Path ||
 		strings.HasPrefix(path, "/livez") || strings.HasPrefix(path, "/debug/")
 }
 

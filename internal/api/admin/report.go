@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -24,7 +24,7 @@ type Reported interface {
 type Report struct {
 	Member Reported
 	// Own is the part of the report that does not come from Member. It is called for each request.
-	Own func() doctor.Report
+	Own func() survey.Report
 }
 
 // ServeHTTP implements http.Handler.
@@ -43,7 +43,7 @@ func (p *Report) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 }
 
 // Make returns the report.
-func (p *Report) Make() *doctor.Report {
+func (p *Report) Make() *survey.Report {
 	r, m := p.Own(), p.Member
 	v, size := m.View(), m.Size()
 	r.Member = m.MemberID().String()
@@ -59,7 +59,7 @@ func (p *Report) Make() *doctor.Report {
 	r.Size = size.Total
 	r.DiskDir, r.DiskFree, r.DiskSize = m.Disk()
 	r.DiskFull = m.DiskFull()
-	r.Health = doctor.HealthOf(m.Verdict())
+	r.Health = survey.HealthOf(m.Verdict())
 	if id := m.Leader(); id != 0 {
 		r.Leader = id.String()
 	}
@@ -67,10 +67,10 @@ func (p *Report) Make() *doctor.Report {
 		r.Failure = err.Error()
 	}
 	for _, a := range v.Alarms {
-		r.Alarms = append(r.Alarms, doctor.Alarm(a.Type.String(), a.Member.String()))
+		r.Alarms = append(r.Alarms, survey.Alarm(a.Type.String(), a.Member.String()))
 	}
 	for _, o := range v.Cluster.Members() {
-		r.Members = append(r.Members, doctor.Member{
+		r.Members = append(r.Members, survey.Member{
 			ID:      o.ID.String(),
 			Name:    o.Name,
 			Learner: o.IsLearner,

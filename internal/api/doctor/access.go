@@ -2,15 +2,13 @@ package doctor
 
 import (
 	"cmp"
-	"context"
 	"crypto/x509"
 	"errors"
-	"fmt"
-	"net"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // Errors of a visit to a member that runs, and refuses the visitor.
@@ -23,35 +21,20 @@ var (
 	ErrCertificateUser = errors.New("the client certificate names no user of this cluster")
 )
 
-// Reason is the error of a visit without the endpoint, which the reader knows.
-func Reason(err error) string {
-	if errors.Is(err, context.DeadlineExceeded) {
-		return "no answer in time"
-	}
-	if e, ok := errors.AsType[*url.Error](err); ok {
-		err = e.Err
-	}
-	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "dial" {
-		err = e.Err
-	}
-	text := strings.TrimPrefix(fmt.Sprint(err), "connect: ")
-	return strings.TrimPrefix(text, "tls: failed to verify certificate: ")
-}
-
 func containsAny(text string, parts ...string) bool {
 	return slices.ContainsFunc(parts, func(p string) bool { return strings.Contains(text, p) })
 }
 
 // visited returns the ID of the member at an endpoint, or "".
-func (j *judge) visited(v Visit) string {
-	if v.byPeer() {
+func (j *judge) visited(v survey.Visit) string {
+	if v.ByPeer() {
 		return v.Member
 	}
-	return j.withURL(v, func(m Member) []string { return m.URLs }).ID
+	return j.withURL(v, func(m survey.Member) []string { return m.URLs }).ID
 }
 
 // withURL returns the member that has the endpoint among some of its URLs, or the zero Member.
-func (j *judge) withURL(v Visit, urls func(Member) []string) Member {
+func (j *judge) withURL(v survey.Visit, urls func(survey.Member) []string) survey.Member {
 	address := func(u string) string {
 		if _, rest, ok := strings.Cut(u, "://"); ok {
 			u = rest
@@ -65,7 +48,7 @@ func (j *judge) withURL(v Visit, urls func(Member) []string) Member {
 			}
 		}
 	}
-	return Member{}
+	return survey.Member{}
 }
 
 // NoMember is the code for a silent endpoint beside members that all respond.
@@ -73,7 +56,7 @@ const NoMember = "no-member"
 
 // Diagnose explains why v, which is one of the visits, has no report. All commands use it for
 // their connection errors. name is that of the member at the endpoint, if the others know it.
-func Diagnose(visits []Visit, v Visit, now time.Time) (f Finding, name string) {
+func Diagnose(visits []survey.Visit, v survey.Visit, now time.Time) (f Finding, name string) {
 	j := newJudge(visits, now)
 	f, ok := j.refusal(v)
 	if !ok {
@@ -83,17 +66,19 @@ func Diagnose(visits []Visit, v Visit, now time.Time) (f Finding, name string) {
 }
 
 // silent explains a visit that no server has answered.
-func (j *judge) silent(v Visit) Finding {
-	f := noAnswer(Reason(v.Err))
+func (j *judge) silent(v survey.Visit) Finding {
+	f := noAnswer(survey.Reason(v.Err))
 	if j.visited(v) == "" && len(j.members) > 0 &&
-		!slices.ContainsFunc(j.members, func(m Member) bool { return j.report(m.ID) == nil }) {
+		!slices.ContainsFunc(j.members, func(m survey.Member) bool {
+			return j.report(m.ID) == nil
+		}) {
 		f.Code, f.Severe = NoMember, false
 		f.What = "this endpoint is no member, and " + f.What
 		f.Advice = "no member has this address now. After a recovery, bring this " +
 			"machine back as in docs/guide/recovery.md. Otherwise, unless it is a proxy, take it " +
 			"out of --endpoints or ETCDCTL_ENDPOINTS; `cairn cluster remove DIR NAME` updates admin.env"
 	}
-	if errors.Is(v.Err, ErrJoiner) {
+	if errors.Is(v.Err, survey.ErrJoiner) {
 		f.What, f.Advice = v.Err.Error(), j.adviceToJoiner()
 	}
 	return f
@@ -116,24 +101,24 @@ func (j *judge) access() {
 
 // refusal explains a failed visit, if the error shows that the member runs. A finding that the
 // options of the visitor can cause is not severe.
-func (j *judge) refusal(v Visit) (f Finding, ok bool) {
+func (j *judge) refusal(v survey.Visit) (f Finding, ok bool) {
 	if v.Report != nil {
 		return f, false
 	}
 	invalid, outdated := errors.AsType[x509.CertificateInvalidError](v.Err)
 	outdated = outdated && invalid.Reason == x509.Expired
-	reason := Reason(v.Err)
+	reason := survey.Reason(v.Err)
 	f = Finding{What: reason, Values: values{"error": reason}}
-	peer := j.withURL(v, func(m Member) []string { return m.PeerURLs })
+	peer := j.withURL(v, func(m survey.Member) []string { return m.PeerURLs })
 	switch {
-	case !v.byPeer() && (errors.Is(v.Err, ErrPeerPort) || peer.ID != "" && j.visited(v) == ""):
+	case !v.ByPeer() && (errors.Is(v.Err, ErrPeerPort) || peer.ID != "" && j.visited(v) == ""):
 		f.Code = "peer-port"
 		f.What = ErrPeerPort.Error()
 		f.Advice = "give --endpoints its client URL: " +
 			cmp.Or(strings.Join(peer.URLs, ","), "see --advertise-client-urls, usually port 2379")
 	case outdated && invalid.Cert.NotAfter.Before(j.now):
-		return j.ending(CertificateOf("", invalid.Cert)), true
-	case v.byPeer():
+		return j.ending(survey.CertificateOf("", invalid.Cert)), true
+	case v.ByPeer():
 		return f, false // the connections between the members tell more
 	case outdated:
 		f.Code = "certificate-early"
@@ -172,7 +157,9 @@ func (j *judge) refusal(v Visit) (f Finding, ok bool) {
 		if strings.HasSuffix(strings.TrimSuffix(v.Endpoint, "/"), ":2380") {
 			f.Advice = "2380 is usually the peer port: try the client port, 2379. Otherwise " + f.Advice
 		}
-		if slices.ContainsFunc(j.visits, func(o Visit) bool { return !o.CertEnds.IsZero() }) {
+		if slices.ContainsFunc(j.visits, func(o survey.Visit) bool {
+			return !o.CertEnds.IsZero()
+		}) {
 			f.Severe = true
 			f.Advice = "replace its --cert-file and --key-file by a pair from the CA of the " +
 				"other members"

@@ -5,22 +5,12 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 const disarm = "cairn alarm disarm"
 
-func (j *judge) raised() []string { return newestAlarms(j.reports) }
-
-// newestAlarms returns those of the newest reports. A member that is behind may have ended ones.
-func newestAlarms(reports []*Report) (alarms []string) {
-	for _, r := range reports {
-		if !slices.ContainsFunc(reports, func(o *Report) bool { return o.Applied > r.Applied }) {
-			alarms = append(alarms, r.Alarms...)
-		}
-	}
-	slices.Sort(alarms)
-	return slices.Compact(alarms)
-}
+func (j *judge) raised() []string { return survey.NewestAlarms(j.reports) }
 
 func isNoSpace(alarm string) bool { return strings.HasPrefix(alarm, "NOSPACE") }
 
@@ -35,7 +25,7 @@ func (j *judge) alarms() {
 			Values:   values{"alarm": a},
 			Commands: []string{disarm},
 		}
-		if kind, member, _ := strings.Cut(a, Alarm("", "")); kind == "CORRUPT" {
+		if kind, member, _ := strings.Cut(a, survey.Alarm("", "")); kind == "CORRUPT" {
 			j.corrupt(&f, member)
 		}
 		j.add(f)
@@ -44,7 +34,7 @@ func (j *judge) alarms() {
 
 func (j *judge) corrupt(f *Finding, member string) {
 	f.Code = "alarm-corrupt"
-	if !slices.ContainsFunc(j.members, func(m Member) bool { return m.ID == member }) {
+	if !slices.ContainsFunc(j.members, func(m survey.Member) bool { return m.ID == member }) {
 		f.What += ", which is not in the cluster"
 		f.Advice = "compare the members with `cairn endpoint hashkv --cluster`. Heal those " +
 			"that differ from the one that you trust, then run `" + disarm + "`"

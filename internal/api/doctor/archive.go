@@ -5,42 +5,20 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // archiveLimit is the delay, in seconds, from which on the archive is late.
 const archiveLimit = 60
 
-// Archive tells how well the archive works. Only a leader fills in the first three fields.
-type Archive struct {
-	Delay     float64 `json:"delaySeconds"`
-	LastError string  `json:"lastError,omitempty"`
-	Shared    string  `json:"shared,omitempty"` // a timeline that grows too, or that was promoted
-
-	// Release 0.3.0 sends none of the following fields.
-	URL     string   `json:"url,omitempty"`
-	KeyFile string   `json:"keyFile,omitempty"`
-	Keys    []string `json:"keys,omitempty"` // fingerprints; the first key encrypts
-	// Timelines has the time in the newest object of those that the member writes, or has read.
-	Timelines map[string]time.Time `json:"timelines,omitempty"`
-	// Age is the time since a follower has read them, or for which a leader has had no error.
-	Age         float64  `json:"ageSeconds,omitempty"`
-	ReadError   string   `json:"readError,omitempty"`   // of a follower, or a refusal to a leader
-	UpkeepError string   `json:"upkeepError,omitempty"` // of a further base, or of a deletion
-	Forks       []string `json:"forks,omitempty"`       // other timelines that "latest" can mean
-
-	Promotion *Promotion `json:"promotion,omitempty"` // nil if the member knows of none
-	// Waits is set from the start of the member until it has looked for a promotion, and for as
-	// long as one that it has read itself keeps it closed.
-	Waits bool `json:"waits,omitempty"`
-}
-
 // archived reports whether any member or spare has --archive.
 func (j *judge) archived() bool {
-	return slices.ContainsFunc(j.reports, func(r *Report) bool { return r.Archive != nil }) ||
-		slices.ContainsFunc(j.examinedSpares(), func(w Wait) bool {
+	return slices.ContainsFunc(j.reports, func(r *survey.Report) bool {
+		return r.Archive != nil
+	}) ||
+		slices.ContainsFunc(j.examinedSpares(), func(w survey.Wait) bool {
 			return w.Readiness.Archive != nil
 		})
 }
@@ -89,14 +67,14 @@ func (j *judge) archive() {
 			j.archiveUpkeep(r)
 		}
 		// An etcd has no such option, and a learner never leads.
-		if !r.IsLeader && (a != nil || r.Server != Etcd && !r.Learner) {
+		if !r.IsLeader && (a != nil || (r.Server != survey.Etcd && !r.Learner)) {
 			j.couldArchive(r)
 		}
 	}
 }
 
 // couldArchive checks that the archive would go on if a follower or a spare became the leader.
-func (j *judge) couldArchive(r *Report) {
+func (j *judge) couldArchive(r *survey.Report) {
 	if r.Archive == nil && j.archived() {
 		const reason = "it runs without --archive"
 		j.add(Finding{
@@ -115,7 +93,7 @@ func (j *judge) couldArchive(r *Report) {
 	}
 }
 
-func (j *judge) archiveUpkeep(leader *Report) {
+func (j *judge) archiveUpkeep(leader *survey.Report) {
 	a := leader.Archive
 	if a.ReadError != "" {
 		j.add(Finding{
@@ -150,7 +128,7 @@ func (j *judge) archiveUpkeep(leader *Report) {
 }
 
 // sameArchive checks that a follower could take over the archive of the leader.
-func (j *judge) sameArchive(leader *Archive, follower *Report) {
+func (j *judge) sameArchive(leader *survey.Archive, follower *survey.Report) {
 	a := follower.Archive
 	if len(a.Keys) == 0 || len(leader.Keys) == 0 {
 		return

@@ -2,75 +2,31 @@ package doctor
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
-
-// ErrJoiner comes before the reason of a member with --autopilot that has no cluster yet.
-var ErrJoiner = errors.New("this member has no data, and waits")
-
-// Autopilot is what a member knows of the cluster's reserves.
-type Autopilot struct {
-	Enabled          bool   `json:"enabled"`
-	Zone             string `json:"zone,omitempty"`
-	FailureTolerance int    `json:"failureTolerance"`
-	Waits            []Wait `json:"waits,omitempty"`
-	// Size is the number of voters in the charter, or 0. Release 0.4.0 does not send it.
-	Size int `json:"size,omitempty"`
-	// SilentSpares names those that have stopped asking this leader.
-	SilentSpares []string `json:"silentSpares,omitempty"`
-	// OutgrownList is set if its --initial-cluster could found a second cluster.
-	OutgrownList bool `json:"outgrownList,omitempty"`
-	// MayFound is set if its permission to found a cluster never ends.
-	MayFound bool `json:"mayFound,omitempty"`
-}
-
-// Wait is a process without data, or a learner, that waits to become a voter.
-type Wait struct {
-	ID     string `json:"id"`
-	Name   string `json:"name"`
-	Zone   string `json:"zone,omitempty"`
-	Spare  bool   `json:"spare,omitempty"`
-	Reason string `json:"reason"`
-	Size   int    `json:"size,omitempty"` // up to which it fills the cluster
-
-	Readiness *Readiness `json:"readiness,omitempty"` // nil if it is not known
-}
-
-// JoinerError returns ErrJoiner with its reason if a response comes from a joiner, or else nil.
-func JoinerError(resp *http.Response) error {
-	if resp.StatusCode != http.StatusServiceUnavailable {
-		return nil
-	}
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, 4<<10)) // a part is better than nothing
-	if reason, ok := strings.CutPrefix(strings.TrimSpace(string(body)), ErrJoiner.Error()); ok {
-		return fmt.Errorf("%w%s", ErrJoiner, reason)
-	}
-	return nil
-}
 
 // Outlook returns who waits, and how many voters may still fail. tolerance is nil unless a leader
 // with autopilot has answered.
-func Outlook(visits []Visit) (waits []Wait, tolerance *int) {
-	var leaders []Wait
+func Outlook(visits []survey.Visit) (waits []survey.Wait, tolerance *int) {
+	var leaders []survey.Wait
 	for _, v := range visits {
 		switch r := v.Report; {
 		case r == nil || r.Autopilot == nil:
-		case r.IsLeader && !r.Archive.Replaced() && !r.Gate.holdsBack(): // else it serves nobody
+		case r.IsLeader && !r.Archive.Replaced() && !r.Gate.HoldsBack(): // else it serves nobody
 			leaders, tolerance = r.Autopilot.Waits, new(max(0, r.Autopilot.FailureTolerance))
 		default:
 			waits = append(waits, r.Autopilot.Waits...)
 		}
 	}
 	waits = slices.Concat(leaders, waits)
-	slices.SortStableFunc(waits, func(a, b Wait) int {
+	slices.SortStableFunc(waits, func(a, b survey.Wait) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
-	return slices.CompactFunc(waits, func(a, b Wait) bool { return a.ID == b.ID }), tolerance
+	return slices.CompactFunc(waits, func(a, b survey.Wait) bool { return a.ID == b.ID }), tolerance
 }
 
 const waitAdvice = "autopilot goes on by itself when this reason is gone: " +
@@ -82,27 +38,27 @@ func (j *judge) adviceToJoiner() string {
 	case len(j.reports) == 0:
 		return "it needs a member with data, and none responds. Start one, or name its endpoint. " +
 			"If there is none, see \"All members are empty\" in docs/guide/recovery.md"
-	case !slices.ContainsFunc(j.reports, func(r *Report) bool { return !r.Leaderless() }):
+	case !slices.ContainsFunc(j.reports, func(r *survey.Report) bool { return !r.Leaderless() }):
 		return "it cannot join a cluster without a leader: repair that first"
 	}
 	return waitAdvice
 }
 
 // runsEmpty reports whether a joiner has the place of a member that is silent for a reason.
-func (j *judge) runsEmpty(m Member, reason string) bool {
+func (j *judge) runsEmpty(m survey.Member, reason string) bool {
 	waits, _ := Outlook(j.visits)
-	return strings.Contains(reason, ErrJoiner.Error()) ||
-		slices.ContainsFunc(waits, func(w Wait) bool { return w.Name == m.Name })
+	return strings.Contains(reason, survey.ErrJoiner.Error()) ||
+		slices.ContainsFunc(waits, func(w survey.Wait) bool { return w.Name == m.Name })
 }
 
 // joins reports whether autopilot is about to make a learner a voter, or to remove it.
 func (j *judge) joins(id string) bool {
 	waits, _ := Outlook(j.visits)
-	return slices.ContainsFunc(waits, func(w Wait) bool { return w.ID == id })
+	return slices.ContainsFunc(waits, func(w survey.Wait) bool { return w.ID == id })
 }
 
 func (j *judge) piloted() bool {
-	return slices.ContainsFunc(j.reports, func(r *Report) bool {
+	return slices.ContainsFunc(j.reports, func(r *survey.Report) bool {
 		return r.IsLeader && r.Autopilot != nil && r.Autopilot.Enabled
 	})
 }

@@ -1,25 +1,13 @@
 package doctor
 
 import (
-	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
-
-// Certificate tells when a file of a member stops working.
-type Certificate struct {
-	Flag string    `json:"flag"` // that names the file
-	Ends time.Time `json:"ends"`
-	CA   bool      `json:"ca,omitempty"`
-}
-
-// CertificateOf describes a certificate. One with addresses is that of a member, even if it may
-// sign others: OpenSSL allows that to each self-signed certificate.
-func CertificateOf(flag string, c *x509.Certificate) Certificate {
-	return Certificate{flag, c.NotAfter, c.IsCA && len(c.DNSNames)+len(c.IPAddresses) == 0}
-}
 
 // certificates finds the first certificate of each member that ends soon.
 func (j *judge) certificates() {
@@ -30,17 +18,20 @@ func (j *judge) certificates() {
 	}
 }
 
-func (j *judge) certificateOf(v Visit) {
+func (j *judge) certificateOf(v survey.Visit) {
 	r := v.Report
 	// An etcd, an older release and a proxy in front of the member name no files.
-	all := slices.Concat(r.Certificates, []Certificate{{Ends: r.CertEnds}, {Ends: v.CertEnds}})
-	all = slices.DeleteFunc(all, func(c Certificate) bool {
+	all := slices.Concat(r.Certificates,
+		[]survey.Certificate{{Ends: r.CertEnds}, {Ends: v.CertEnds}})
+	all = slices.DeleteFunc(all, func(c survey.Certificate) bool {
 		return c.Ends.IsZero() || c.Ends.Sub(j.now) >= certLimit
 	})
 	if len(all) == 0 {
 		return
 	}
-	first := slices.MinFunc(all, func(a, b Certificate) int { return a.Ends.Compare(b.Ends) })
+	first := slices.MinFunc(all, func(a, b survey.Certificate) int {
+		return a.Ends.Compare(b.Ends)
+	})
 	var flags []string
 	for _, c := range all {
 		if c.Flag != "" && c.CA == first.CA && c.Ends.Sub(first.Ends) < time.Hour {
@@ -54,7 +45,7 @@ func (j *judge) certificateOf(v Visit) {
 	j.add(f)
 }
 
-func (j *judge) ending(c Certificate) Finding {
+func (j *judge) ending(c survey.Certificate) Finding {
 	left, date := c.Ends.Sub(j.now), c.Ends.Format(time.DateOnly)
 	f := Finding{
 		Code:   "certificate-ends",

@@ -5,23 +5,25 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // clocks names each member whose clock differs from that of most members. The clock of this
 // computer decides a tie.
 func (j *judge) clocks() {
-	all := slices.DeleteFunc(slices.Clone(j.visits), func(v Visit) bool {
-		return v.Report == nil || v.Report.Server == Etcd // an etcd does not tell its time
+	all := slices.DeleteFunc(slices.Clone(j.visits), func(v survey.Visit) bool {
+		return v.Report == nil || v.Report.Server == survey.Etcd // an etcd does not tell its time
 	})
 	if len(all) == 0 {
 		return
 	}
-	differing := func(from Visit) []Visit {
-		return slices.DeleteFunc(slices.Clone(all), func(v Visit) bool {
+	differing := func(from survey.Visit) []survey.Visit {
+		return slices.DeleteFunc(slices.Clone(all), func(v survey.Visit) bool {
 			return (v.ClockLag - from.ClockLag).Abs() <= clockLimit+(v.Took+from.Took)/2
 		})
 	}
-	if len(all) == 1 && len(differing(Visit{})) == 1 {
+	if len(all) == 1 && len(differing(survey.Visit{})) == 1 {
 		by := all[0].ClockLag.Abs().Round(time.Millisecond).String()
 		j.add(Finding{
 			Code:   "clock",
@@ -31,7 +33,7 @@ func (j *judge) clocks() {
 			Values: values{"difference": by},
 		})
 	}
-	right := slices.MinFunc(all, func(a, b Visit) int {
+	right := slices.MinFunc(all, func(a, b survey.Visit) int {
 		return cmp.Or(len(differing(a))-len(differing(b)),
 			cmp.Compare(a.ClockLag.Abs()+a.Took, b.ClockLag.Abs()+b.Took))
 	})

@@ -1,6 +1,10 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/cairn-kv/cairn/internal/survey"
+)
 
 func (j *judge) disks() {
 	for _, r := range j.reports {
@@ -54,14 +58,14 @@ func (j *judge) syncs() {
 	}
 }
 
-func (j *judge) sync(r *Report) {
+func (j *judge) sync(r *survey.Report) {
 	sync := values{
 		"count":        fmt.Sprint(r.Sync.Count),
 		"milliseconds": fmt.Sprintf("%.0f", r.Sync.P99*1000),
 		"longest":      fmt.Sprintf("%.0f", r.Sync.Longest*1000),
 	}
 	switch {
-	case r.diskHangs():
+	case r.DiskHangs():
 		j.hindered[r.Member] = true
 		seconds := fmt.Sprint(max(1, int(r.Sync.Waiting)))
 		j.add(Finding{

@@ -5,26 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
-
-// Move tells that a member answers at other peer URLs than the list of members has for it.
-type Move struct {
-	Listed []string `json:"listed"`
-	Actual []string `json:"actual"`
-}
-
-// Command returns the command that corrects the list.
-func (m *Move) Command(member string) string {
-	return "cairn member update " + member + " --peer-urls " +
-		words.ShellWord(strings.Join(m.Actual, ","))
-}
 
 // severalHistories reports members whose data do not continue each other. It names no command:
 // only the operator knows which data are right.
 func (j *judge) severalHistories() bool {
 	var holds []string
-	conflict := anyPair(j.reports, parted)
+	conflict := anyPair(j.reports, survey.Parted)
 	for _, r := range j.reports {
 		if r.Holds != "" {
 			holds = append(holds, j.name(r.Member)+" holds "+r.Holds)
@@ -89,7 +77,7 @@ func (j *judge) memberLists() {
 		lists := map[string][]string{}
 		for _, r := range j.reports {
 			// The report of an etcd is made of several responses, from different moments.
-			if r.Applied == first.Applied && r.Server == Cairn && r.Applied > 0 {
+			if r.Applied == first.Applied && r.Server == survey.Cairn && r.Applied > 0 {
 				lists[j.listOf(r)] = append(lists[j.listOf(r)], j.name(r.Member))
 			}
 		}
@@ -110,7 +98,7 @@ func (j *judge) memberLists() {
 	}
 }
 
-func (j *judge) listOf(r *Report) string {
+func (j *judge) listOf(r *survey.Report) string {
 	var names []string
 	for _, m := range r.Members {
 		name := j.plain(m.ID)
@@ -139,7 +127,7 @@ func (j *judge) moves() {
 			Values:   values{"listed": from, "actual": to},
 			Commands: []string{r.Move.Command(r.Member)},
 		}
-		if !slices.ContainsFunc(j.reports, func(r *Report) bool { return r.Leader != "" }) {
+		if !slices.ContainsFunc(j.reports, func(r *survey.Report) bool { return r.Leader != "" }) {
 			f.Advice += ". That needs a quorum: first start each member with all new peer URLs " +
 				"in --initial-cluster"
 		}

@@ -1,3 +1,7 @@
+// Package doctor finds problems of a cluster in the reports of its members, and gives advice.
+//
+// It must never send a request to a member, and stores nothing: it only judges the reports that it
+// gets.
 package doctor
 
 import (
@@ -8,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -32,7 +37,6 @@ const (
 	clockLimit  = time.Second
 	syncLimit   = 0.1  // seconds for one sync in a hundred: as long as a heartbeat
 	syncUneasy  = 0.01 // seconds; etcd recommends less
-	syncHangs   = 3    // seconds
 	roundTrip   = 0.05 // seconds, for a member that does not tell its heartbeat interval
 	quotaLimit  = 0.8  // part of the quota
 	diskLimit   = 1 << 30
@@ -42,7 +46,7 @@ const (
 
 // Judge returns the problems that the visits show. Causes come first, and their effects are left
 // out. now is the time of the computer that made the visits.
-func Judge(visits []Visit, now time.Time) []Finding {
+func Judge(visits []survey.Visit, now time.Time) []Finding {
 	j := newJudge(visits, now)
 	if j.severalClusters() || j.severalHistories() {
 		return j.found // the reports cannot be compared
@@ -114,9 +118,9 @@ func Merge(found []Finding) (out []Finding) {
 }
 
 type judge struct {
-	visits  []Visit // one for each member that has answered, and all failed ones
-	reports []*Report
-	members []Member          // of the newest report
+	visits  []survey.Visit // one for each member that has answered, and all failed ones
+	reports []*survey.Report
+	members []survey.Member   // of the newest report
 	names   map[string]string // of members, by ID
 	now     time.Time
 	found   []Finding
@@ -130,7 +134,7 @@ type judge struct {
 	down     map[string]bool // nobody reaches it
 }
 
-func newJudge(visits []Visit, now time.Time) *judge {
+func newJudge(visits []survey.Visit, now time.Time) *judge {
 	j := &judge{now: now, names: map[string]string{}, hindered: map[string]bool{},
 		slow: map[string]bool{}, expired: map[string]bool{}, down: map[string]bool{}}
 	var applied uint64
@@ -149,14 +153,14 @@ func newJudge(visits []Visit, now time.Time) *judge {
 		}
 		j.visits = append(j.visits, v)
 	}
-	j.members = slices.SortedStableFunc(slices.Values(j.members), func(a, b Member) int {
+	j.members = slices.SortedStableFunc(slices.Values(j.members), func(a, b survey.Member) int {
 		return cmp.Compare(a.Name, b.Name)
 	})
 	return j
 }
 
 // report returns nil for a member that has not answered.
-func (j *judge) report(id string) *Report {
+func (j *judge) report(id string) *survey.Report {
 	for _, r := range j.reports {
 		if r.Member == id {
 			return r
@@ -193,7 +197,7 @@ func (j *judge) plain(id string) string { return cmp.Or(j.names[id], id) }
 // endpoint returns a client URL of a member, to be used in commands.
 func (j *judge) endpoint(id string) string {
 	for _, v := range j.visits {
-		if v.Report != nil && v.Report.Member == id && !v.byPeer() {
+		if v.Report != nil && v.Report.Member == id && !v.ByPeer() {
 			return v.Endpoint
 		}
 	}
@@ -280,7 +284,9 @@ func (j *judge) versions() {
 	if len(servers) > 1 {
 		list := listed(servers, func(version string) string { return version })
 		advice := "upgrade the older members, one at a time; the new features are off until then"
-		if slices.ContainsFunc(j.reports, func(r *Report) bool { return r.Server == Etcd }) {
+		if slices.ContainsFunc(j.reports, func(r *survey.Report) bool {
+			return r.Server == survey.Etcd
+		}) {
 			advice += ". `cairn migrate cluster` leads from etcd to cairn"
 		}
 		j.add(Finding{
@@ -292,7 +298,7 @@ func (j *judge) versions() {
 	}
 }
 
-func (j *judge) member(r *Report) {
+func (j *judge) member(r *survey.Report) {
 	add := func(f Finding) {
 		f.Member = r.Member
 		j.add(f)
@@ -303,8 +309,8 @@ func (j *judge) member(r *Report) {
 			missing = max(missing, l.Applied-r.Applied)
 		}
 	}
-	switch severe := r.Health.is(wire.CauseBehind); {
-	case j.hindered[r.Member] || j.slow[r.Member] || !r.isBehind(max(unapplied, missing)):
+	switch severe := r.Health.Is(wire.CauseBehind); {
+	case j.hindered[r.Member] || j.slow[r.Member] || !isBehind(r, max(unapplied, missing)):
 	case 2*unapplied >= missing: // it has most of the entries
 		add(Finding{
 			Code:   "not-applied",
@@ -333,4 +339,12 @@ func (j *judge) member(r *Report) {
 		})
 	}
 	j.learner(r)
+}
+
+// isBehind guesses from the missing entries only for a member without a verdict.
+func isBehind(r *survey.Report, entries uint64) bool {
+	if r.Health == nil {
+		return entries > behindLimit
+	}
+	return r.Health.Is(wire.CauseBehind) || (r.Health.Is(wire.CauseStarting) && entries > 0)
 }

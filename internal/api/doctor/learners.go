@@ -4,13 +4,16 @@ import (
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // besideEtcd reports whether a member is a cairn that only follows a cluster of etcd. Its operator
 // tries cairn out, so no advice may give it a vote.
-func (j *judge) besideEtcd(r *Report) bool {
-	return r.Learner && r.Server == Cairn && !j.joins(r.Member) && (r.Guest ||
-		slices.ContainsFunc(j.reports, func(o *Report) bool { return o.Server == Etcd }))
+func (j *judge) besideEtcd(r *survey.Report) bool {
+	return r.Learner && r.Server == survey.Cairn && !j.joins(r.Member) && (r.Guest ||
+		slices.ContainsFunc(j.reports, func(o *survey.Report) bool {
+			return o.Server == survey.Etcd
+		}))
 }
 
 // damagedLearners finds what the alarm CORRUPT tells of other members.
@@ -49,7 +52,7 @@ func (j *judge) voter() string {
 	return "URL"
 }
 
-func (j *judge) learner(r *Report) {
+func (j *judge) learner(r *survey.Report) {
 	switch {
 	case !r.Learner || j.hindered[r.Member] || j.joins(r.Member):
 	case j.besideEtcd(r):

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 func TestALearnerBesideEtcdIsNotToBePromoted(t *testing.T) {
@@ -14,19 +16,19 @@ func TestALearnerBesideEtcdIsNotToBePromoted(t *testing.T) {
 		guest, damaged bool
 		want           string
 	}{
-		"among cairns":     {voters: Cairn, want: " [cairn member promote 3]"},
-		"beside etcd":      {voters: Etcd, guest: true, want: "beside-etcd " + compare},
-		"an older release": {voters: Etcd, want: "beside-etcd " + compare},
+		"among cairns":     {voters: survey.Cairn, want: " [cairn member promote 3]"},
+		"beside etcd":      {voters: survey.Etcd, guest: true, want: "beside-etcd " + compare},
+		"an older release": {voters: survey.Etcd, want: "beside-etcd " + compare},
 		"etcd is not asked": {guest: true,
 			want: "beside-etcd " + compare},
-		"damaged": {voters: Etcd, guest: true, damaged: true,
+		"damaged": {voters: survey.Etcd, guest: true, damaged: true,
 			want: "damaged [cairn member remove 3 --endpoints http://a]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := healthy()
 			v[0].Report.Server, v[1].Report.Server = c.voters, c.voters
 			r := v[2].Report
-			r.Server, r.Learner, r.Members[2].Learner = Cairn, true, true
+			r.Server, r.Learner, r.Members[2].Learner = survey.Cairn, true, true
 			r.Guest, r.Damaged, r.Members[0].URLs = c.guest, c.damaged, []string{"http://a"}
 			if c.voters == "" {
 				v = v[2:]

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 func (j *judge) voters() (ids []string) {
@@ -27,7 +29,7 @@ func (j *judge) heardOf(id string) (runs bool, reason string) {
 	for _, r := range j.reports {
 		for _, p := range r.Peers {
 			if p.ID == id {
-				runs = runs || p.Active || p.cause() > proxied
+				runs = runs || p.Active || causeOf(p) > proxied
 				reason = cmp.Or(p.LastError, reason, "no connection")
 			}
 		}
@@ -54,7 +56,7 @@ func (j *judge) silentEndpoints() map[string]string {
 		if v.Report != nil {
 			continue
 		}
-		id, reason := j.visited(v), Reason(v.Err)
+		id, reason := j.visited(v), survey.Reason(v.Err)
 		runs, _ := j.heardOf(id)
 		if _, refused := j.refusal(v); refused {
 			reasons[id] = ""
@@ -64,12 +66,12 @@ func (j *judge) silentEndpoints() map[string]string {
 			reasons[id] = reason
 			continue
 		}
-		if v.byPeer() && slices.ContainsFunc(j.badLinks(), func(l link) bool { return l.has(id) }) {
+		if v.ByPeer() && slices.ContainsFunc(j.badLinks(), func(l link) bool { return l.has(id) }) {
 			continue
 		}
 		f := j.silent(v)
 		f.Where, f.Member = v.Endpoint, id
-		if runs && !v.byPeer() {
+		if runs && !v.ByPeer() {
 			f.Advice = "the other members still reach " + j.name(id) + ". Check the firewall of " +
 				"its client port, --listen-client-urls and --advertise-client-urls"
 		}
@@ -114,7 +116,7 @@ func (j *judge) absent() {
 		}
 	}
 	// A leader that was not asked may reach more members than those that were.
-	if j.majorityWithout(j.down) || slices.ContainsFunc(j.reports, func(r *Report) bool {
+	if j.majorityWithout(j.down) || slices.ContainsFunc(j.reports, func(r *survey.Report) bool {
 		return r.Leader != "" && !r.IsLeader && j.report(r.Leader) == nil && !j.down[r.Leader]
 	}) {
 		for _, f := range found {
@@ -138,16 +140,16 @@ func (j *judge) absent() {
 			"mounted, mount them. If you have restored only some members, restore the others. " +
 			"Otherwise " + recoverAdvice
 	}
-	lacksNothing := func(r *Report) bool { return r.ArchiveLead.Timeline == "" }
+	lacksNothing := func(r *survey.Report) bool { return r.ArchiveLead.Timeline == "" }
 	if !slices.ContainsFunc(j.reports, lacksNothing) {
-		f.Advice += ". But " + j.reports[0].ArchiveLead.advice(j.reports[0])
+		f.Advice += ". But " + j.reports[0].ArchiveLead.Advice(j.reports[0])
 	}
 	j.add(f)
 }
 
 const recoverAdvice = "run `cairn recover` on a surviving member, as in docs/guide/recovery.md"
 
-func notStarted(m Member) Finding {
+func notStarted(m survey.Member) Finding {
 	f := Finding{
 		Code:     "not-started",
 		Severe:   !m.Learner,

@@ -7,42 +7,32 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
-
-// Index describes the index of a member, which has to fit into its memory.
-type Index struct {
-	Bytes int64 `json:"bytes"`
-	// Planned is what the member's memory allows, and Limit the size at which it raises NOSPACE.
-	// Limit is higher, or 0 for none, if the index was too large when the member loaded it.
-	Planned     int64 `json:"plannedBytes"`
-	Limit       int64 `json:"limitBytes"`
-	Keys        int64 `json:"keys"`
-	OldVersions int64 `json:"oldVersions"`
-}
 
 const moreMemory = "more memory (--memory-limit, and the limit of its container)"
 
-// partOf returns the part of a limit that the index uses. It is 0 if the limit is not known.
-func (x Index) partOf(limit int64) float64 {
+// indexPartOf returns the part of a limit that the index uses. It is 0 if the limit is not known.
+func indexPartOf(x survey.Index, limit int64) float64 {
 	if limit <= 0 {
 		return 0
 	}
 	return float64(x.Bytes) / float64(limit)
 }
 
-func (x Index) filled() float64 { return x.partOf(x.Planned) }
+func indexFilled(x survey.Index) float64 { return indexPartOf(x, x.Planned) }
 
 // hasHistory reports whether a compaction would make the index much smaller.
-func (x Index) hasHistory() bool { return x.OldVersions > x.Keys/3 }
+func hasHistory(x survey.Index) bool { return x.OldVersions > x.Keys/3 }
 
-func fullestIndex(reports []*Report) *Report {
-	return slices.MaxFunc(reports, func(a, b *Report) int {
-		return cmp.Compare(a.Index.filled(), b.Index.filled())
+func fullestIndex(reports []*survey.Report) *survey.Report {
+	return slices.MaxFunc(reports, func(a, b *survey.Report) int {
+		return cmp.Compare(indexFilled(a.Index), indexFilled(b.Index))
 	})
 }
 
 // MemoryFindings returns the findings about the memory of members, for "cairn status".
-func MemoryFindings(visits []Visit) []Finding {
+func MemoryFindings(visits []survey.Visit) []Finding {
 	j := newJudge(visits, time.Time{})
 	j.space()
 	j.memory()
@@ -51,10 +41,10 @@ func MemoryFindings(visits []Visit) []Finding {
 
 // shortOfMemory returns the member whose index keeps the alarm NOSPACE from ending, or nil. It
 // leaves the alarm to the quota if that is fuller.
-func (j *judge) shortOfMemory(quotaFilled float64) (fullest *Report) {
+func (j *judge) shortOfMemory(quotaFilled float64) (fullest *survey.Report) {
 	most := max(quotaLimit, quotaFilled)
 	for _, r := range j.reports {
-		if part := r.Index.partOf(r.Index.Limit); !r.Learner && part >= most {
+		if part := indexPartOf(r.Index, r.Index.Limit); !r.Learner && part >= most {
 			fullest, most = r, part
 		}
 	}
@@ -71,10 +61,10 @@ func (j *judge) memory() {
 	}
 	r := fullestIndex(j.reports)
 	// Without compactions, the end is certain. So this warning comes earlier.
-	forgotten := r.Index.filled() > 0.25 && r.Index.OldVersions > r.Index.Keys &&
+	forgotten := indexFilled(r.Index) > 0.25 && r.Index.OldVersions > r.Index.Keys &&
 		r.History != nil && r.History.Compacted == 0 && !r.History.Automatic &&
 		!slices.ContainsFunc(j.found, func(f Finding) bool { return f.Values["history"] != "" })
-	if r.Index.filled() <= quotaLimit && !forgotten {
+	if indexFilled(r.Index) <= quotaLimit && !forgotten {
 		return
 	}
 	f := Finding{Code: "memory", Values: values{}}
@@ -88,15 +78,15 @@ func (j *judge) memory() {
 }
 
 // freeMemory adds what fills the index of a member, and what helps.
-func freeMemory(f *Finding, r *Report) {
+func freeMemory(f *Finding, r *survey.Report) {
 	x := r.Index
-	percent := fmt.Sprint(int(100 * x.filled()))
+	percent := fmt.Sprint(int(100 * indexFilled(x)))
 	f.Member = r.Member
 	f.What += fmt.Sprintf("its index uses %s %% of the memory that it may have (%s), for %d keys "+
 		"and %d old versions", percent, words.Size(x.Planned), x.Keys, x.OldVersions)
 	f.Values["percent"], f.Values["index"] = percent, fmt.Sprint(x.Bytes)
 	f.Values["keys"], f.Values["versions"] = fmt.Sprint(x.Keys), fmt.Sprint(x.OldVersions)
-	if !x.hasHistory() {
+	if !hasHistory(x) {
 		f.Advice = "restart the member with " + moreMemory + ". Or delete keys (`cairn top` " +
 			"shows the large prefixes), and compact"
 		return
@@ -115,6 +105,6 @@ func freeMemory(f *Finding, r *Report) {
 		f.Advice += "With --auto-compaction-retention 1h, the members compact by themselves"
 	}
 	if r.History != nil {
-		f.Commands = r.History.compaction(f.Severe)
+		f.Commands = compaction(r.History, f.Severe)
 	}
 }

@@ -5,34 +5,40 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 func TestFindingsAboutMemory(t *testing.T) {
-	history := func(bytes, limit int64) Index {
-		return Index{Bytes: bytes, Planned: 100, Limit: limit, Keys: 10, OldVersions: 1000}
+	history := func(bytes, limit int64) survey.Index {
+		return survey.Index{Bytes: bytes, Planned: 100, Limit: limit, Keys: 10, OldVersions: 1000}
 	}
-	compacted, alarm := &History{Revision: 100, Compacted: 20}, []string{Alarm("NOSPACE", "2")}
+	compacted, alarm := &survey.History{Revision: 100, Compacted: 20},
+		[]string{survey.Alarm("NOSPACE", "2")}
 	for name, c := range map[string]struct {
-		report Report // of the member b
-		want   string // a regular expression for code, member, text, advice and commands
+		report survey.Report // of the member b
+		want   string        // a regular expression for code, member, text, advice and commands
 	}{
-		"an older release": {Report{Alarms: alarm}, "^alarm-nospace : .*there is space again"},
-		"room":             {Report{Index: history(80, 100), History: compacted}, "^$"},
-		"no limit":         {Report{Index: Index{Bytes: 1 << 40}}, "^$"},
-		"nearly full": {Report{Index: history(81, 100), History: compacted},
+		"an older release": {survey.Report{Alarms: alarm}, "^alarm-nospace : .*there is space again"},
+		"room":             {survey.Report{Index: history(80, 100), History: compacted}, "^$"},
+		"no limit":         {survey.Report{Index: survey.Index{Bytes: 1 << 40}}, "^$"},
+		"nearly full": {survey.Report{Index: history(81, 100), History: compacted},
 			`^memory 2: its index uses 81 %.*stops all writes; compact, or .*compaction 92 `},
-		"never compacted": {Report{Index: history(26, 100), History: &History{Revision: 100}},
+		"never compacted": {survey.Report{Index: history(26, 100),
+			History: &survey.History{Revision: 100}},
 			`^memory 2: .*--auto-compaction-retention 1h`},
-		"a chosen retention": {Report{Index: history(81, 100), History: &History{Automatic: true}},
+		"a chosen retention": {survey.Report{Index: history(81, 100),
+			History: &survey.History{Automatic: true}},
 			`^memory 2: .*; shorten --auto-compaction-retention.*\[\]$`},
-		"only keys": {Report{Index: Index{Bytes: 90, Planned: 100, Limit: 100, Keys: 10},
+		"only keys": {survey.Report{Index: survey.Index{Bytes: 90, Planned: 100, Limit: 100,
+			Keys: 10},
 			History: compacted}, `^memory 2: .*; restart the member with more memory.*\[\]$`},
-		"too large since its start": {Report{Index: history(150, 900), History: compacted},
+		"too large since its start": {survey.Report{Index: history(150, 900), History: compacted},
 			`^memory 2: its index uses 150 %.*can run out of memory`},
-		"the alarm": {Report{Index: history(100, 100), History: compacted, Alarms: alarm},
+		"the alarm": {survey.Report{Index: history(100, 100), History: compacted, Alarms: alarm},
 			`^alarm-nospace 2: alarm NOSPACE stops all writes: its index uses 100 % of the memory` +
 				`.*\[cairn compaction 100 [^\]]* cairn alarm disarm\]$`},
-		"the quota is fuller": {Report{Index: history(70, 100), Alarms: alarm, InUse: 999},
+		"the quota is fuller": {survey.Report{Index: history(70, 100), Alarms: alarm, InUse: 999},
 			"^alarm-nospace : .* of the quota"},
 	} {
 		v := healthy()

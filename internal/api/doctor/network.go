@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -25,8 +26,8 @@ const (
 	otherCluster
 )
 
-// cause is what keeps the connection from working.
-func (p Peer) cause() fault {
+// causeOf is what keeps the connection from working.
+func causeOf(p survey.Peer) fault {
 	switch p.Fault {
 	case wire.LinkCertificate:
 		return badCertificate
@@ -67,7 +68,7 @@ func RefusesCertificate(err error) bool { return faultOf(err.Error()) == badCert
 
 // link is the connection between two members, as the end that knows more reports it.
 type link struct {
-	Peer
+	survey.Peer
 	from  string
 	fault fault
 }
@@ -81,7 +82,7 @@ func (j *judge) badLinks() (out []link) {
 		for _, p := range r.Peers {
 			l := link{Peer: p, from: r.Member}
 			if !p.Active {
-				l.fault = p.cause()
+				l.fault = causeOf(p)
 			} else if p.RoundTrip > cmp.Or(r.Heartbeat, roundTrip) {
 				l.fault = far
 			}
@@ -115,7 +116,7 @@ func (j *judge) network() {
 		for _, p := range r.Peers {
 			lost[p.ID] = !p.Active
 		}
-		if !j.majorityWithout(lost) || slices.ContainsFunc(j.reports, func(o *Report) bool {
+		if !j.majorityWithout(lost) || slices.ContainsFunc(j.reports, func(o *survey.Report) bool {
 			return o.IsLeader && lost[o.Member]
 		}) {
 			j.hindered[r.Member] = true
@@ -232,7 +233,7 @@ func (j *judge) aboutLinks(links []link) Finding {
 			"`cairn member list`"
 	}
 	f.What += fmt.Sprintf(" (%s to %s: %s)", j.plain(first.from), j.plain(first.ID), reason)
-	if !slices.ContainsFunc(j.reports, func(r *Report) bool { return r.Leader != "" }) {
+	if !slices.ContainsFunc(j.reports, func(r *survey.Report) bool { return r.Leader != "" }) {
 		f.What += ". There is no leader, so writes fail"
 	}
 	return f

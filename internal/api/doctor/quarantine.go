@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -11,7 +12,7 @@ import (
 // have stopped the etcd members. The step alarms has explained those that have one.
 func (j *judge) quarantined() {
 	for _, r := range j.reports {
-		if !r.Damaged || !r.Health.is(wire.CauseCorrupt) || j.hindered[r.Member] {
+		if !r.Damaged || !r.Health.Is(wire.CauseCorrupt) || j.hindered[r.Member] {
 			continue
 		}
 		j.hindered[r.Member] = true
@@ -25,7 +26,7 @@ func (j *judge) quarantined() {
 				"all members run, remove it, and add an etcd with an empty data directory " +
 				"(docs/guide/from-etcd.md)",
 		}
-		sound := slices.IndexFunc(j.reports, func(o *Report) bool {
+		sound := slices.IndexFunc(j.reports, func(o *survey.Report) bool {
 			return !o.Damaged && !o.Learner
 		})
 		// A missing member may still side with this one, and the quorum may need this one's vote.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -16,7 +17,7 @@ func TestAQuarantinedMemberIsRemovedOnlyWhileAllRun(t *testing.T) {
 	} {
 		visits := healthy()[:running]
 		odd := visits[0].Report
-		odd.Damaged, odd.Health = true, &Health{Cause: wire.CauseCorrupt.String()}
+		odd.Damaged, odd.Health = true, &survey.Health{Cause: wire.CauseCorrupt.String()}
 		found := slices.DeleteFunc(Judge(visits, now), func(f Finding) bool {
 			return f.Code != "quarantined"
 		})

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // refusedFiles finds members that work only because they remember the previous content of a file.
@@ -28,8 +30,8 @@ func (j *judge) refusedFiles() {
 }
 
 // newest returns the report that knows most of the replicated state, or an empty one.
-func (j *judge) newest() *Report {
-	newest := &Report{}
+func (j *judge) newest() *survey.Report {
+	newest := &survey.Report{}
 	for _, r := range j.reports {
 		if r.Applied >= newest.Applied {
 			newest = r
@@ -47,7 +49,7 @@ func (j *judge) missingInit() {
 		What:   "authentication is off, so each client certificate allows everything",
 		Advice: "run `cairn cluster init DIR`, with the directory of `cairn cluster new`",
 	}
-	if slices.ContainsFunc(j.reports, func(r *Report) bool {
+	if slices.ContainsFunc(j.reports, func(r *survey.Report) bool {
 		return r.Archive != nil && len(r.Archive.Forks) > 0
 	}) {
 		f.Severe = true

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 const (
@@ -16,27 +18,19 @@ const (
 	alarmStops = "alarm NOSPACE stops all writes: "
 )
 
-// History tells what a compaction would free.
-type History struct {
-	Revision  int64 `json:"revision"`
-	Compacted int64 `json:"compacted"`
-	Live      int64 `json:"liveBytes"` // what the present keys need of the size in use
-	Automatic bool  `json:"automatic"` // the member has --auto-compaction-retention
-}
-
-// filled is the part of the quota that is used.
-func (r *Report) filled() float64 {
+// quotaFilled is the part of the quota that is used.
+func quotaFilled(r *survey.Report) float64 {
 	switch {
 	case r.Quota <= 0:
 		return 0
-	case r.Server == Etcd: // its free pages count, too
+	case r.Server == survey.Etcd: // its free pages count, too
 		return float64(r.Size) / float64(r.Quota)
 	}
 	return float64(r.InUse) / float64(r.Quota)
 }
 
 // oldBytes is a low estimate of the size of the history.
-func (r *Report) oldBytes() int64 {
+func oldBytes(r *survey.Report) int64 {
 	if r.History == nil {
 		return 0
 	}
@@ -45,12 +39,14 @@ func (r *Report) oldBytes() int64 {
 
 // space gives at most one finding, because all members have the same keys.
 func (j *judge) space() {
-	limiting := slices.DeleteFunc(slices.Clone(j.reports), func(r *Report) bool { return r.Guest })
+	limiting := slices.DeleteFunc(slices.Clone(j.reports), func(r *survey.Report) bool {
+		return r.Guest
+	})
 	if len(limiting) == 0 {
 		return // the quota of a learner beside etcd stops no write
 	}
-	r := slices.MaxFunc(limiting, func(a, b *Report) int {
-		return cmp.Compare(a.filled(), b.filled())
+	r := slices.MaxFunc(limiting, func(a, b *survey.Report) int {
+		return cmp.Compare(quotaFilled(a), quotaFilled(b))
 	})
 	for _, other := range j.reports {
 		if r.History == nil && other.History != nil { // all members have the same one
@@ -58,7 +54,7 @@ func (j *judge) space() {
 			with.History, r = other.History, &with
 		}
 	}
-	percent := fmt.Sprint(int(100 * r.filled()))
+	percent := fmt.Sprint(int(100 * quotaFilled(r)))
 	f := Finding{
 		What: fmt.Sprintf("the database uses %s %% of the quota", percent),
 		Values: values{"percent": percent, "used": fmt.Sprint(r.InUse),
@@ -69,9 +65,9 @@ func (j *judge) space() {
 	case i >= 0:
 		j.noSpace(f, r, alarms[i])
 		return
-	case r.filled() > quotaLimit:
+	case quotaFilled(r) > quotaLimit:
 		f.Code = "quota"
-	case r.oldBytes() > max(r.InUse/2, min(historyLimit, cmp.Or(r.Quota/4, historyLimit))) &&
+	case oldBytes(r) > max(r.InUse/2, min(historyLimit, cmp.Or(r.Quota/4, historyLimit))) &&
 		r.History.Compacted == 0 && !r.History.Automatic:
 		f.Code = "no-compaction"
 		f.What = "the database has never been compacted"
@@ -82,18 +78,18 @@ func (j *judge) space() {
 	j.add(f)
 }
 
-func (j *judge) noSpace(f Finding, fullest *Report, alarm string) {
+func (j *judge) noSpace(f Finding, fullest *survey.Report, alarm string) {
 	f.Code = "alarm-nospace"
 	f.Severe, f.Values["alarm"] = true, alarm
 	// An etcd before 3.6 does not tell its quota.
-	unknown := slices.ContainsFunc(j.reports, func(r *Report) bool {
-		return r.Server == Etcd && r.Quota == 0
+	unknown := slices.ContainsFunc(j.reports, func(r *survey.Report) bool {
+		return r.Server == survey.Etcd && r.Quota == 0
 	})
 	if unknown {
 		f.What = "the database has reached the quota"
 	}
 	f.What = alarmStops + f.What
-	switch short := j.shortOfMemory(fullest.filled()); {
+	switch short := j.shortOfMemory(quotaFilled(fullest)); {
 	case slices.ContainsFunc(j.raised(), func(a string) bool { return !isNoSpace(a) }):
 		f.Advice = "heal or restore the damaged member first, and ask again. Do not disarm " +
 			"now: that ends all alarms, and clients would read damaged data"
@@ -102,7 +98,7 @@ func (j *judge) noSpace(f Finding, fullest *Report, alarm string) {
 		f.What = alarmStops
 		freeMemory(&f, short)
 		thenDisarm(&f)
-	case unknown || fullest.filled() >= alarmLimit:
+	case unknown || quotaFilled(fullest) >= alarmLimit:
 		makeRoom(&f, fullest)
 		thenDisarm(&f)
 	case slices.ContainsFunc(j.found, func(f Finding) bool {
@@ -124,8 +120,8 @@ func thenDisarm(f *Finding) {
 }
 
 // makeRoom adds what fills a database, and what helps.
-func makeRoom(f *Finding, r *Report) {
-	if r.Server == Etcd && r.InUse < r.Size/2 {
+func makeRoom(f *Finding, r *survey.Report) {
+	if r.Server == survey.Etcd && r.InUse < r.Size/2 {
 		f.Advice, f.Commands = "defragment: most of the file is free", []string{defragment}
 		return
 	}
@@ -135,12 +131,12 @@ func makeRoom(f *Finding, r *Report) {
 			"--quota-backend-bytes"
 		return
 	}
-	if r.oldBytes() <= r.InUse/4 {
+	if oldBytes(r) <= r.InUse/4 {
 		f.Advice = "restart all members with a larger --quota-backend-bytes. Or delete keys " +
 			"(`cairn top` shows the large prefixes), compact and defragment"
 		return
 	}
-	old := fmt.Sprint(100 * r.oldBytes() / r.InUse)
+	old := fmt.Sprint(100 * oldBytes(r) / r.InUse)
 	f.Values["cause"], f.Values["history"] = "history", old
 	f.What += ", and " + old + " % of it is history"
 	if r.History.Automatic && !f.Severe { // somebody has chosen to keep this history
@@ -154,11 +150,11 @@ func makeRoom(f *Finding, r *Report) {
 	} else {
 		f.Advice += "With --auto-compaction-retention 1h, the members compact by themselves"
 	}
-	f.Commands = append(r.History.compaction(f.Severe), defragment)
+	f.Commands = append(compaction(r.History, f.Severe), defragment)
 }
 
 // compaction returns the command that compacts the history, or nothing if that is done.
-func (h *History) compaction(all bool) []string {
+func compaction(h *survey.History, all bool) []string {
 	upTo := h.Revision
 	if !all {
 		upTo -= (upTo - h.Compacted) / 10 // watchers may need the newest revisions

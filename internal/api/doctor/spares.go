@@ -8,22 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// SpareHeader is on each response of a spare's client port. It has the ID of its cluster.
-const SpareHeader = "X-Cairn-Spare-Of"
-
-// Readiness is what a spare tells the leader of itself. Otherwise nobody would learn of a fault
-// before the spare is needed. Its client port cannot show it, because a spare knows no users.
-type Readiness struct {
-	Certificates []Certificate `json:"certificates,omitempty"`
-	Archive      *Archive      `json:"archive,omitempty"` // nil without --archive
-	Protocol     int           `json:"protocol,omitempty"`
-}
-
-// level is the protocol level of a spare. Release 0.4.0 sends no Readiness, and 0.5.0 no level.
-func (r *Readiness) level() int {
+// spareLevel is the protocol level of a spare. Release 0.4.0 sends no Readiness, and 0.5.0 no
+// level.
+func spareLevel(r *survey.Readiness) int {
 	if r == nil {
 		return int(wire.Level3)
 	}
@@ -32,18 +23,20 @@ func (r *Readiness) level() int {
 
 // WithoutSpares leaves out the visits to spares of a cluster that has answered. Clients have such
 // endpoints on purpose, and the report of the leader describes the spares.
-func WithoutSpares(visits []Visit) []Visit {
-	return slices.DeleteFunc(slices.Clone(visits), func(v Visit) bool {
-		return v.SpareOf != "" && slices.ContainsFunc(visits, func(o Visit) bool {
+func WithoutSpares(visits []survey.Visit) []survey.Visit {
+	return slices.DeleteFunc(slices.Clone(visits), func(v survey.Visit) bool {
+		return v.SpareOf != "" && slices.ContainsFunc(visits, func(o survey.Visit) bool {
 			return o.Report != nil && o.Report.Cluster == v.SpareOf
 		})
 	})
 }
 
 // examinedSpares returns those that have told their Readiness. A spare of 0.4.0 does not.
-func (j *judge) examinedSpares() []Wait {
+func (j *judge) examinedSpares() []survey.Wait {
 	waits, _ := Outlook(j.visits)
-	return slices.DeleteFunc(waits, func(w Wait) bool { return !w.Spare || w.Readiness == nil })
+	return slices.DeleteFunc(waits, func(w survey.Wait) bool {
+		return !w.Spare || w.Readiness == nil
+	})
 }
 
 // spares applies the rules for a follower to each spare.
@@ -52,9 +45,9 @@ func (j *judge) spares() {
 	j.outdatedSpares()
 	for _, w := range j.examinedSpares() {
 		first := len(j.found)
-		r := &Report{Member: w.ID, Certificates: w.Readiness.Certificates,
+		r := &survey.Report{Member: w.ID, Certificates: w.Readiness.Certificates,
 			Archive: w.Readiness.Archive}
-		j.certificateOf(Visit{Report: r})
+		j.certificateOf(survey.Visit{Report: r})
 		j.couldArchive(r)
 		for i := first; i < len(j.found); i++ {
 			j.found[i].Where, j.found[i].Member = "spare "+w.Name, ""
@@ -85,7 +78,7 @@ func (j *judge) outdatedSpares() {
 			continue
 		}
 		for _, w := range r.Autopilot.Waits {
-			level := w.Readiness.level()
+			level := spareLevel(w.Readiness)
 			if !w.Spare || level >= r.Protocol {
 				continue
 			}
@@ -107,14 +100,14 @@ func (j *judge) outdatedSpares() {
 
 // StraySpares returns the findings about spares that run, and that the leader does not know, such
 // as one with a wrong secret. listed has the visits to the spares that the operator expects.
-func StraySpares(visits, listed []Visit) (found []Finding) {
+func StraySpares(visits, listed []survey.Visit) (found []Finding) {
 	waits, tolerance := Outlook(visits)
 	for _, v := range listed {
-		if tolerance == nil || !errors.Is(v.Err, ErrJoiner) || v.SpareOf != "" {
+		if tolerance == nil || !errors.Is(v.Err, survey.ErrJoiner) || v.SpareOf != "" {
 			continue
 		}
-		reason := strings.TrimPrefix(v.Err.Error(), ErrJoiner.Error()+": ")
-		if slices.ContainsFunc(waits, func(w Wait) bool { return w.Reason == reason }) {
+		reason := strings.TrimPrefix(v.Err.Error(), survey.ErrJoiner.Error()+": ")
+		if slices.ContainsFunc(waits, func(w survey.Wait) bool { return w.Reason == reason }) {
 			continue // the leader reports it
 		}
 		found = append(found, Finding{Code: "waits-to-join", Where: "cluster",
@@ -125,7 +118,7 @@ func StraySpares(visits, listed []Visit) (found []Finding) {
 }
 
 // UnfitSpares returns the findings about all spares that could not take a place.
-func UnfitSpares(visits, listed []Visit) []Finding {
+func UnfitSpares(visits, listed []survey.Visit) []Finding {
 	j := newJudge(visits, time.Time{})
 	j.silentSpares()
 	j.outdatedSpares()

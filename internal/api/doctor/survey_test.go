@@ -2,47 +2,28 @@ package doctor
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-func TestASurveyFollowsWhatOthersKnow(t *testing.T) {
-	lists := map[string]string{"a": "ab", "b": "bc", "c": "acd", "e": "e"}
-	visit := func(at string) Visit {
-		if at == "d" {
-			return Visit{Endpoint: at, Err: ErrJoiner, Knows: []string{"a", "e"}}
-		}
-		return Visit{Endpoint: at, Report: &Report{Member: at, Members: lettered(lists[at])}}
-	}
-	for want, next := range map[string]func([]Visit) []string{
-		"a": nil, "abcd": NextClientURLs, "abcde": NextPeerURLs,
-	} {
-		got := ""
-		for _, v := range Survey([]string{"a"}, next, visit) {
-			got += v.Endpoint
-		}
-		require.Equal(t, want, got)
-	}
-	endless := func(at string) Visit { return Visit{Endpoint: at, Knows: []string{at + "a"}} }
-	require.Len(t, Survey([]string{"a"}, NextPeerURLs, endless), 1+maxFollowed)
-}
-
 func TestTwoClustersAreSevere(t *testing.T) {
-	member := func(name, leader, list string, h *history.History) Visit {
-		r := &Report{Member: name, Name: name, Leader: leader, IsLeader: name == leader,
+	member := func(name, leader, list string, h *history.History) survey.Visit {
+		r := &survey.Report{Member: name, Name: name, Leader: leader, IsLeader: name == leader,
 			Members: lettered(list)}
 		if h != nil {
 			r.Position = new(history.Position{History: h, Index: 60}.WithoutMarks())
 		}
-		return Visit{Endpoint: name, Report: r}
+		return survey.Visit{Endpoint: name, Report: r}
 	}
 	old, forced := foundedHistory, forcedHistory
 	for name, c := range map[string]struct {
-		a, b  Visit
+		a, b  survey.Visit
 		split bool
 	}{
 		"beside a recovery": {member("a", "a", "a", forced), member("b", "b", "abc", old), true},
@@ -54,7 +35,7 @@ func TestTwoClustersAreSevere(t *testing.T) {
 		"a learner replays": {member("a", "a", "ad", forced), member("d", "a", "abc", old), false},
 		"just removed":      {member("a", "a", "ab", old), member("c", "a", "abc", old), false},
 	} {
-		for _, visits := range [][]Visit{{c.a, c.b}, {c.b, c.a}} {
+		for _, visits := range [][]survey.Visit{{c.a, c.b}, {c.b, c.a}} {
 			f, split := Split(visits)
 			require.Equal(t, c.split, split, name)
 			require.Equal(t, c.split, c.a.TroubleAmong(visits) != "", name)
@@ -67,31 +48,24 @@ func TestTwoClustersAreSevere(t *testing.T) {
 	}
 }
 
-func TestAReplacedMemberIsNoFollower(t *testing.T) {
-	replaced, spare := survivor("a", 9, 3, 9), survivor("x", 20, 3, 20)
-	spare.Report.Members = lettered("bcdex")
-	visits := []Visit{replaced, spare}
-	require.Contains(t, replaced.TroubleAmong(visits), "removed")
-	require.Equal(t, "no leader", spare.TroubleAmong(visits))
-}
-
 func TestASpareThatCouldNotTakeAPlaceIsNamed(t *testing.T) {
 	for _, c := range []struct {
-		spare            *Readiness
+		spare            *survey.Readiness
 		program, cluster int
 		want             string
 	}{
 		{nil, 3, 3, ""},
 		{nil, 4, 3, "severe: false"},
 		{nil, 4, 4, "severe: true"},
-		{&Readiness{}, 4, 4, ""},
-		{&Readiness{}, 5, 5, "severe: true"},
-		{&Readiness{Protocol: 5}, 5, 5, ""},
+		{&survey.Readiness{}, 4, 4, ""},
+		{&survey.Readiness{}, 5, 5, "severe: true"},
+		{&survey.Readiness{Protocol: 5}, 5, 5, ""},
 	} {
 		visits := healthy()
 		leader := visits[0].Report
 		leader.Protocol, leader.ClusterProtocol = c.program, c.cluster
-		leader.Autopilot = &Autopilot{Waits: []Wait{{Name: "s", Spare: true, Readiness: c.spare}}}
+		leader.Autopilot = &survey.Autopilot{Waits: []survey.Wait{{Name: "s", Spare: true,
+			Readiness: c.spare}}}
 		got := ""
 		for _, f := range UnfitSpares(visits, nil) {
 			require.Contains(t, f.What, "the spare s runs an older release")
@@ -104,10 +78,10 @@ func TestASpareThatCouldNotTakeAPlaceIsNamed(t *testing.T) {
 
 func TestASpareThatTheLeaderDoesNotKnowIsNamed(t *testing.T) {
 	visits := healthy()
-	visits[0].Report.Autopilot = &Autopilot{Waits: []Wait{{Reason: "it is next"}}}
-	waits := func(reason string) error { return fmt.Errorf("%w: %s", ErrJoiner, reason) }
-	found := StraySpares(visits, []Visit{{Endpoint: "stopped"},
-		{Endpoint: "good", Err: ErrJoiner, SpareOf: "c"},
+	visits[0].Report.Autopilot = &survey.Autopilot{Waits: []survey.Wait{{Reason: "it is next"}}}
+	waits := func(reason string) error { return fmt.Errorf("%w: %s", survey.ErrJoiner, reason) }
+	found := StraySpares(visits, []survey.Visit{{Endpoint: "stopped"},
+		{Endpoint: "good", Err: survey.ErrJoiner, SpareOf: "c"},
 		{Endpoint: "known", Err: waits("it is next")}, {Endpoint: "s", Err: waits("wrong secret")}})
 	require.Len(t, found, 1)
 	require.Equal(t, "the spare at s cannot take a place now: wrong secret", found[0].What)
@@ -115,6 +89,31 @@ func TestASpareThatTheLeaderDoesNotKnowIsNamed(t *testing.T) {
 
 func TestTheCodeOfALinkCountsMoreThanItsText(t *testing.T) {
 	visits := healthy()
-	visits[0].Report.Peers[0] = Peer{ID: "2", LastError: "tls: ", Fault: wire.LinkOlderRelease}
+	visits[0].Report.Peers[0] = survey.Peer{ID: "2", LastError: "tls: ",
+		Fault: wire.LinkOlderRelease}
 	require.Contains(t, Judge(visits, now)[0].Advice, "upgrade the member")
+}
+
+func TestAClusterThatWaitsAfterAPromotionHasNoTolerance(t *testing.T) {
+	for _, serves := range []bool{true, false} {
+		_, tolerance := Outlook([]survey.Visit{{Report: &survey.Report{IsLeader: true, Leader: "a",
+			Autopilot: &survey.Autopilot{FailureTolerance: 1},
+			Archive:   &survey.Archive{Promotion: &survey.Promotion{Outlived: serves}}}}})
+		require.Equal(t, serves, tolerance != nil)
+	}
+}
+
+var (
+	foundedHistory = (*history.History)(nil).Begin(history.Founded, history.Mark{Sum: 1}, 0)
+	forcedHistory  = foundedHistory.Begin(history.Forced, history.Mark{Index: 50, Sum: 2}, 0)
+	siblingHistory = foundedHistory.Begin(history.Forced, history.Mark{Index: 50, Sum: 3}, 0)
+)
+
+// lettered returns members whose name, ID and URLs are one letter.
+func lettered(names string) (all []survey.Member) {
+	for name := range strings.SplitSeq(names, "") {
+		all = append(all, survey.Member{ID: name, Name: name, URLs: []string{name},
+			PeerURLs: []string{name}})
+	}
+	return all
 }

@@ -6,27 +6,23 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
-// UndoReach is the oldest moment that a member can give to an undo.
-type UndoReach struct {
-	Revision int64     `json:"revision"`
-	Time     time.Time `json:"time,omitzero"` // zero if it is not known
-}
-
 // DescribeUndoReach says how far back undo reaches. It returns "" if no member tells that.
-func DescribeUndoReach(visits []Visit) string {
-	var reports []*Report
+func DescribeUndoReach(visits []survey.Visit) string {
+	var reports []*survey.Report
 	for _, v := range visits {
 		if v.Report != nil && v.Report.Undo.Revision > 0 {
 			reports = append(reports, v.Report)
 		}
 	}
-	otherCluster := func(r *Report) bool { return r.Cluster != reports[0].Cluster }
+	otherCluster := func(r *survey.Report) bool { return r.Cluster != reports[0].Cluster }
 	if len(reports) == 0 || slices.ContainsFunc(reports, otherCluster) {
 		return ""
 	}
-	oldest := slices.MinFunc(reports, func(a, b *Report) int {
+	oldest := slices.MinFunc(reports, func(a, b *survey.Report) int {
 		return cmp.Compare(a.Undo.Revision, b.Undo.Revision)
 	}).Undo
 	var names []string

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"slices"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // FinishUpgrade is the command that raises the version of a cluster.
@@ -11,11 +13,11 @@ const FinishUpgrade = "cairn ctl upgrade finish"
 // OpenUpgrade returns the version of the cluster, and the highest one that all members support,
 // such as 3.6 and 3.7. open is true if the first one waits for FinishUpgrade. Both are empty if a
 // member has not answered, or runs etcd.
-func OpenUpgrade(visits []Visit) (now, supported string, open bool) {
+func OpenUpgrade(visits []survey.Visit) (now, supported string, open bool) {
 	answered := map[string]bool{}
 	var agreed, own []int
 	for _, v := range visits {
-		if v.Report == nil || v.Report.Server == Etcd {
+		if v.Report == nil || v.Report.Server == survey.Etcd {
 			return "", "", false
 		}
 		answered[v.Report.Member] = true
@@ -23,7 +25,7 @@ func OpenUpgrade(visits []Visit) (now, supported string, open bool) {
 		own = append(own, minor(v.Report.Version))
 	}
 	if len(visits) == 0 || slices.ContainsFunc(visits[0].Report.Members,
-		func(m Member) bool { return !answered[m.ID] }) {
+		func(m survey.Member) bool { return !answered[m.ID] }) {
 		return "", "", false
 	}
 	has, can := slices.Min(agreed), slices.Min(own)
@@ -42,7 +44,7 @@ func minor(version string) (n int) {
 
 // OpenRollback reports whether the previous release can still come back, because the cluster uses
 // a lower protocol level than its members have. It is false while one of them is older.
-func OpenRollback(visits []Visit) bool {
+func OpenRollback(visits []survey.Visit) bool {
 	open := false
 	for _, v := range visits {
 		switch r := v.Report; {

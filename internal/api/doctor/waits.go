@@ -4,18 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-)
 
-// Waiting is a client whose calls wait for their turn at a member.
-type Waiting struct {
-	Queue      string  `json:"queue"`      // "reads" or "writes"
-	Client     string  `json:"client"`     // the address of Connection, without its port
-	Connection string  `json:"connection"` // the one with the most waiting calls
-	Calls      int     `json:"calls"`
-	Seconds    float64 `json:"seconds"` // that the oldest call has waited
-	// User is "" without authentication. Members tell it each other, and only root may see it.
-	User string `json:"user,omitempty"`
-}
+	"github.com/cairn-kv/cairn/internal/survey"
+)
 
 // noticeableWait is in seconds. Shorter waits come with every burst of calls.
 const noticeableWait = 0.1
@@ -23,11 +14,11 @@ const noticeableWait = 0.1
 // waits names the client with the longest queue. At a sick member, waits are only an effect.
 func (j *judge) waits() {
 	for _, r := range j.reports {
-		if j.hindered[r.Member] || j.slow[r.Member] || r.Leaderless() || r.isBehind(0) {
+		if j.hindered[r.Member] || j.slow[r.Member] || r.Leaderless() || isBehind(r, 0) {
 			continue
 		}
 		for _, queue := range []string{"writes", "reads"} {
-			i := slices.IndexFunc(r.Waiting, func(w Waiting) bool {
+			i := slices.IndexFunc(r.Waiting, func(w survey.Waiting) bool {
 				return w.Queue == queue && w.Seconds >= noticeableWait
 			})
 			if i < 0 {

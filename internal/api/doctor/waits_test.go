@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 func TestTheDoctorNamesWhoWaits(t *testing.T) {
 	v := healthy()
-	v[1].Report.Waiting = []Waiting{
+	v[1].Report.Waiting = []survey.Waiting{
 		{Queue: "writes", Client: "burst", Connection: "10.0.0.8:1", Calls: 900, Seconds: 0.02},
 		{Queue: "reads", Client: "batch", Connection: "10.0.0.9:2", Calls: 70, Seconds: 1.25},
 		{Queue: "reads", Client: "other", Connection: "10.0.0.7:3", Calls: 2, Seconds: 0.2},

@@ -9,6 +9,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -21,7 +22,7 @@ var reportQuestion = question[struct{}, memberReport]{
 }
 
 type memberReport struct {
-	*doctor.Report
+	*survey.Report
 	Past history `json:"past"`
 }
 
@@ -92,14 +93,14 @@ func (s *Server) report(ctx context.Context) (*inspectpb.ClusterReport, []doctor
 	// Other callers use the report as well, so it does not end with this call.
 	replies := reportQuestion.askAll(context.WithoutCancel(ctx), s, &struct{}{})
 	out := &inspectpb.ClusterReport{}
-	visits := make([]doctor.Visit, len(replies))
+	visits := make([]survey.Visit, len(replies))
 	names := map[string]string{}
-	var leader *doctor.Report
+	var leader *survey.Report
 	var events []told
 	for i, r := range replies {
 		id := r.member.ID.String()
 		names[id] = r.member.Name
-		visits[i] = doctor.Visit{Endpoint: r.member.Name, Member: id, Err: r.err, Took: r.took}
+		visits[i] = survey.Visit{Endpoint: r.member.Name, Member: id, Err: r.err, Took: r.took}
 		if r.answer == nil {
 			continue
 		}
@@ -128,7 +129,7 @@ func (s *Server) report(ctx context.Context) (*inspectpb.ClusterReport, []doctor
 	return out, found
 }
 
-func reservesOf(visits []doctor.Visit) *inspectpb.Reserves {
+func reservesOf(visits []survey.Visit) *inspectpb.Reserves {
 	waits, tolerance := doctor.Outlook(visits)
 	if tolerance == nil {
 		return nil
@@ -162,7 +163,7 @@ func PrefixUses(v *machine.View) (uses []doctor.PrefixUse) {
 }
 
 // memberOf describes a member. leader is the report of the leader, nil if there is none.
-func memberOf(r *reply[memberReport], leader *doctor.Report) *inspectpb.Member {
+func memberOf(r *reply[memberReport], leader *survey.Report) *inspectpb.Member {
 	m := &inspectpb.Member{
 		Id:         r.member.ID.String(),
 		Name:       r.member.Name,

@@ -10,8 +10,8 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/apitest"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/latency"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -29,7 +29,7 @@ func TestTheOwnersOfEndedLeasesAreForgotten(t *testing.T) {
 		s := newServer(m)
 		s.cfg.Owners, s.cfg.Latencies = owners, latency.NewSet()
 		s.cfg.Size = func() int64 { return 0 }
-		s.cfg.Report = func() *doctor.Report { return &doctor.Report{} }
+		s.cfg.Report = func() *survey.Report { return &survey.Report{} }
 		go s.Run(t.Context().Done())
 		time.Sleep(2 * time.Minute)
 	})

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 const (
@@ -77,7 +77,7 @@ func stateOf(v *machine.View, leader cluster.ID) *state {
 		s.members[m.ID] = m
 	}
 	for _, a := range v.Alarms {
-		s.alarms = append(s.alarms, doctor.Alarm(a.Type.String(), a.Member.String()))
+		s.alarms = append(s.alarms, survey.Alarm(a.Type.String(), a.Member.String()))
 	}
 	return s
 }
@@ -181,7 +181,7 @@ func (p *past) compareMembers(old, s *state, name func(cluster.ID) string, now t
 }
 
 // endMinute adds the figures of a minute.
-func (p *past) endMinute(now time.Time, r *doctor.Report) {
+func (p *past) endMinute(now time.Time, r *survey.Report) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.minutes = append(p.minutes, minute{float64(p.writes) / 60, float64(p.reads) / 60, r.Sync.P99,

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // ReportAt asks the member at a peer URL for its report.
 func ReportAt(
 	ctx context.Context, send func(*http.Request) (*http.Response, error), url string,
-) (*doctor.Report, error) {
+) (*survey.Report, error) {
 	a, err := reportQuestion.post(ctx, send, url, []byte("{}"))
 	if err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/apitest"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -38,7 +38,7 @@ func FuzzQuestions(f *testing.F) {
 		m.Command(wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: 5, TTL: 60})
 		m.Command(wire.KindPut, &pb.PutRequest{Key: []byte("a/b"), Lease: 5})
 		s := newServer(m)
-		s.cfg.Report = func() *doctor.Report { return &doctor.Report{} }
+		s.cfg.Report = func() *survey.Report { return &survey.Report{} }
 		s.cfg.Left = func(ids []int64) []time.Duration { return make([]time.Duration, len(ids)) }
 		s.cfg.Owners = &access.Owners{}
 		s.cfg.Samples.Take(t.Context(), s.cfg.Access, access.Reads, func(c *access.Cost) {

@@ -14,12 +14,12 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -39,7 +39,7 @@ type Config struct {
 	// Allow counts a call for the limits of operations per second.
 	Allow func(ctx context.Context, count func(*access.Cost)) error
 	// Report returns the report of this member.
-	Report func() *doctor.Report
+	Report func() *survey.Report
 	// Others sends a request to the peer port of another member.
 	Others func(*http.Request) (*http.Response, error)
 	// Left tells how long leases have left, if this member leads.

@@ -12,14 +12,14 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/apitest"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/latency"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 func TestTheFirstCallGetsTheLastHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(apitest.NewMember(t))
-		s.cfg.Report = func() *doctor.Report { return &doctor.Report{} }
+		s.cfg.Report = func() *survey.Report { return &survey.Report{} }
 		s.cfg.Latencies, s.cfg.Size = latency.NewSet(), func() int64 { return 4096 }
 		go s.Run(t.Context().Done())
 		time.Sleep(time.Hour + 5*time.Minute + timelineStep/2)

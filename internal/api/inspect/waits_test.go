@@ -12,8 +12,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/api/apitest"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -35,8 +35,8 @@ func TestOnlyRootSeesTheUserWhoWaits(t *testing.T) {
 	s, id := newServer(m), m.MemberID().String()
 	s.cfg.Access.Users = access.New(func() *auth.View { return m.View().Auth }, m.Read,
 		nameTokens{}, nil)
-	s.cfg.Report = func() *doctor.Report {
-		return &doctor.Report{Member: id, Leader: id, IsLeader: true, Waiting: []doctor.Waiting{{
+	s.cfg.Report = func() *survey.Report {
+		return &survey.Report{Member: id, Leader: id, IsLeader: true, Waiting: []survey.Waiting{{
 			Queue: "reads", Client: "10.0.0.9", User: "payroll", Connection: "10.0.0.9:2",
 			Calls: 70, Seconds: 1}}}
 	}

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // This file decides whether an empty machine with autopilot becomes a standby, or has only lost
@@ -47,7 +47,7 @@ func (j *Joiner) Check(ctx context.Context, standby bool) error {
 // not read the archive yet, so a standby goes on, and reads it itself.
 func checkRunning(listed []peer.Standing, standby bool) error {
 	for _, s := range listed {
-		if s.Gate == "" || !standby && s.Gate != doctor.GateArchive {
+		if s.Gate == "" || (!standby && s.Gate != survey.GateArchive) {
 			return JoinsError("The cluster runs at " + s.URL)
 		}
 	}

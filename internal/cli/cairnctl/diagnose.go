@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // diagnoseWithin bounds the delay that a diagnosis adds to a failed command.
@@ -49,7 +50,7 @@ func (a *app) diagnose(cfg client.Config) {
 const noLeader = "the member has no leader"
 
 // cannotServe returns why a member that answers cannot serve, or "".
-func cannotServe(ctx context.Context, cfg *client.Config, v doctor.Visit) string {
+func cannotServe(ctx context.Context, cfg *client.Config, v survey.Visit) string {
 	switch r := v.Report; {
 	case errors.Is(v.Err, doctor.ErrNoUser): // a report needs a user, but /health does not
 		base, dial := route(cfg, v.Endpoint)
@@ -71,14 +72,14 @@ func cannotServe(ctx context.Context, cfg *client.Config, v doctor.Visit) string
 }
 
 // silentVoters tells how many voters a member does not reach, if that costs it the quorum.
-func silentVoters(r *doctor.Report) string {
+func silentVoters(r *survey.Report) string {
 	voters, silent := 0, 0
 	for _, m := range r.Members {
 		if m.Learner {
 			continue
 		}
 		voters++
-		if slices.ContainsFunc(r.Peers, func(p doctor.Peer) bool {
+		if slices.ContainsFunc(r.Peers, func(p survey.Peer) bool {
 			return p.ID == m.ID && !p.Active
 		}) {
 			silent++

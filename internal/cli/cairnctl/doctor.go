@@ -17,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // mostReport limits the size of a member's report, in bytes.
@@ -37,7 +38,7 @@ func (a *app) doctorCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			next := doctor.NextClientURLs
+			next := survey.NextClientURLs
 			if alone {
 				next = nil
 			}
@@ -56,7 +57,7 @@ func (a *app) doctorCommand() *cobra.Command {
 					return errors.New("a severe problem was found")
 				}
 			}
-			if slices.ContainsFunc(visits, func(v doctor.Visit) bool { return v.Report == nil }) {
+			if slices.ContainsFunc(visits, func(v survey.Visit) bool { return v.Report == nil }) {
 				return errors.New("not all members could be examined")
 			}
 			return nil
@@ -88,13 +89,13 @@ func (a *app) prefixUses(cmd *cobra.Command, cfg *client.Config) (uses []doctor.
 
 func visit(
 	ctx context.Context, cfg *client.Config, endpoint string, limit time.Duration,
-) doctor.Visit {
-	v := doctor.Visit{Endpoint: endpoint}
+) survey.Visit {
+	v := survey.Visit{Endpoint: endpoint}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	base, dial := route(cfg, endpoint)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(base, "/")+
-		doctor.Path, nil)
+		survey.Path, nil)
 	if err != nil {
 		v.Err = err
 		return v
@@ -116,8 +117,8 @@ func visit(
 	if resp.TLS != nil && len(resp.TLS.PeerCertificates) > 0 {
 		v.CertEnds = resp.TLS.PeerCertificates[0].NotAfter
 	}
-	if v.Err = doctor.JoinerError(resp); v.Err != nil {
-		v.SpareOf = resp.Header.Get(doctor.SpareHeader)
+	if v.Err = survey.JoinerError(resp); v.Err != nil {
+		v.SpareOf = resp.Header.Get(survey.SpareHeader)
 		return v
 	}
 	if resp.StatusCode != http.StatusOK && answersProbes(ctx, transport, base) {
@@ -152,7 +153,7 @@ func visit(
 		v.Err = err
 		return v
 	}
-	r := &doctor.Report{}
+	r := &survey.Report{}
 	if v.Err = json.Unmarshal(b, r); v.Err == nil {
 		v.Report = r
 		v.ClockLag = began.Add(v.Took / 2).Sub(r.Now)
@@ -170,7 +171,7 @@ func identify(r *http.Request, cfg *client.Config) {
 	}
 }
 
-func doctorView(visits []doctor.Visit, found []doctor.Finding) view {
+func doctorView(visits []survey.Visit, found []doctor.Finding) view {
 	return view{
 		simple: func(t *text) {
 			for _, v := range visits {
@@ -181,7 +182,7 @@ func doctorView(visits []doctor.Visit, found []doctor.Finding) view {
 				}
 				line := fmt.Sprintf("%s: %s (%s), %s, %s, term %d, applied %d",
 					v.Endpoint, r.Name, r.Member, roleOf(r), r.Program(), r.Term, r.Applied)
-				if r.Server != doctor.Etcd {
+				if r.Server != survey.Etcd {
 					line += fmt.Sprintf(", sync p99 %.1f ms, %d peers connected of %d",
 						r.Sync.P99*1000, peersConnected(r), len(r.Peers))
 				}
@@ -214,7 +215,7 @@ func doctorView(visits []doctor.Visit, found []doctor.Finding) view {
 	}
 }
 
-func roleOf(r *doctor.Report) string {
+func roleOf(r *survey.Report) string {
 	switch {
 	case r.IsLeader:
 		return "leader"
@@ -231,15 +232,15 @@ func findingsOf(found []doctor.Finding) []doctor.Finding {
 	return found
 }
 
-func reportsOf(visits []doctor.Visit) map[string]*doctor.Report {
-	out := map[string]*doctor.Report{}
+func reportsOf(visits []survey.Visit) map[string]*survey.Report {
+	out := map[string]*survey.Report{}
 	for _, v := range visits {
 		out[v.Endpoint] = v.Report
 	}
 	return out
 }
 
-func peersConnected(r *doctor.Report) (n int) {
+func peersConnected(r *survey.Report) (n int) {
 	for _, p := range r.Peers {
 		if p.Active {
 			n++

@@ -8,11 +8,12 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // completeCommands makes the commands of findings reach the cluster that was examined. Without
 // that, they would go to the default endpoint, which may belong to another cluster.
-func (a *app) completeCommands(cmd *cobra.Command, visits []doctor.Visit, found []doctor.Finding) {
+func (a *app) completeCommands(cmd *cobra.Command, visits []survey.Visit, found []doctor.Finding) {
 	endpoint := ""
 	for _, v := range visits {
 		if v.Report != nil && (endpoint == "" || v.Report.IsLeader) {

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // reportOfEtcd makes the report of a member that runs etcd, which has none, from its answers to
 // other requests. It knows nothing about the connections between members.
 func reportOfEtcd(
 	ctx context.Context, cfg *client.Config, endpoint string,
-) (*doctor.Report, error) {
+) (*survey.Report, error) {
 	one := *cfg
 	one.Endpoints = []string{endpoint}
 	c, err := etcdctl.Dial(one)
@@ -31,8 +31,8 @@ func reportOfEtcd(
 		return nil, err
 	}
 	id := func(n uint64) string { return fmt.Sprintf("%x", n) }
-	r := &doctor.Report{
-		Server:         doctor.Etcd,
+	r := &survey.Report{
+		Server:         survey.Etcd,
 		Member:         id(status.Header.GetMemberId()),
 		Cluster:        id(status.Header.GetClusterId()),
 		Version:        status.Version,
@@ -57,7 +57,7 @@ func reportOfEtcd(
 		if id(m.ID) == r.Member {
 			r.Name = m.Name
 		}
-		r.Members = append(r.Members, doctor.Member{ID: id(m.ID), Name: m.Name,
+		r.Members = append(r.Members, survey.Member{ID: id(m.ID), Name: m.Name,
 			Learner: m.IsLearner, URLs: m.ClientURLs, PeerURLs: m.PeerURLs})
 	}
 	alarms, err := c.AlarmList(ctx)
@@ -65,7 +65,7 @@ func reportOfEtcd(
 		return nil, err
 	}
 	for _, a := range alarms.Alarms {
-		r.Alarms = append(r.Alarms, doctor.Alarm(a.Alarm.String(), id(a.MemberID)))
+		r.Alarms = append(r.Alarms, survey.Alarm(a.Alarm.String(), id(a.MemberID)))
 	}
 	return r, nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -124,7 +125,7 @@ func (m *migration) run() error {
 const finishLater = "When you do not want to go back any more, run: " + doctor.FinishUpgrade
 
 // sayUpgrade tells the operator if the cluster keeps an older version.
-func (m *migration) sayUpgrade(visits []doctor.Visit) {
+func (m *migration) sayUpgrade(visits []survey.Visit) {
 	if now, _, open := doctor.OpenUpgrade(visits); open {
 		m.say("The cluster stays at version %s, so that such etcds can join again.\n%s", now,
 			finishLater)
@@ -139,7 +140,7 @@ func (m *migration) say(format string, args ...any) {
 
 // find asks all members, and remembers one endpoint of each. It only warns of spares, because the
 // operator can repair them at any time.
-func (m *migration) find() []doctor.Visit {
+func (m *migration) find() []survey.Visit {
 	visits, spares := m.app.everyMember(m.cmd.Context(), m.cfg)
 	for _, f := range doctor.UnfitSpares(visits, spares) {
 		m.app.note("Warning: %s: %s.", f.What, f.Advice)
@@ -152,11 +153,11 @@ func (m *migration) find() []doctor.Visit {
 }
 
 // look asks all members at their endpoints.
-func (m *migration) look() []doctor.Visit {
+func (m *migration) look() []survey.Visit {
 	return m.app.visitAll(m.cmd.Context(), m.cfg, m.cfg.Endpoints)
 }
 
-func (m *migration) print(visits []doctor.Visit) {
+func (m *migration) print(visits []survey.Visit) {
 	w := tabwriter.NewWriter(m.app.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "MEMBER\tENDPOINT\tSERVER\tROLE")
 	for _, v := range visits {
@@ -172,19 +173,19 @@ func (m *migration) print(visits []doctor.Visit) {
 }
 
 // etcds returns the members that run etcd. The leader is the last one.
-func etcds(visits []doctor.Visit) (out []doctor.Visit) {
+func etcds(visits []survey.Visit) (out []survey.Visit) {
 	for _, v := range visits {
-		if v.Report != nil && v.Report.Server == doctor.Etcd {
+		if v.Report != nil && v.Report.Server == survey.Etcd {
 			out = append(out, v)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b doctor.Visit) int {
+	slices.SortStableFunc(out, func(a, b survey.Visit) int {
 		return cmp.Compare(leads(a), leads(b))
 	})
 	return out
 }
 
-func leads(v doctor.Visit) int {
+func leads(v survey.Visit) int {
 	if v.Report.IsLeader {
 		return 1
 	}
@@ -193,7 +194,7 @@ func leads(v doctor.Visit) int {
 
 // obstacles returns why the move must not begin now, or nil. An earlier run of the command may have
 // added one of the newcomers.
-func obstacles(visits []doctor.Visit, newcomers []string) error {
+func obstacles(visits []survey.Visit, newcomers []string) error {
 	var all []error
 	add := func(format string, args ...any) { all = append(all, fmt.Errorf(format, args...)) }
 	clusters := map[string]bool{}
@@ -249,7 +250,7 @@ func obstacles(visits []doctor.Visit, newcomers []string) error {
 		if r.Leader == "" {
 			add("member %s has no leader", r.Name)
 		}
-		if r.Server == doctor.Etcd && wire.CompareVersions(r.Version, "3.4.0") < 0 {
+		if r.Server == survey.Etcd && wire.CompareVersions(r.Version, "3.4.0") < 0 {
 			add("member %s runs etcd %s: upgrade it to etcd 3.4 or later first", r.Name, r.Version)
 		}
 	}
@@ -257,7 +258,7 @@ func obstacles(visits []doctor.Visit, newcomers []string) error {
 }
 
 // switchOver says how to start cairn on the data of some etcds, and waits until that is done.
-func (m *migration) switchOver(which, all []doctor.Visit, title string) error {
+func (m *migration) switchOver(which, all []survey.Visit, title string) error {
 	if len(which) == 1 && which[0].Report.IsLeader {
 		m.moveLeader(which[0], all)
 	}
@@ -285,7 +286,7 @@ func (m *migration) switchOver(which, all []doctor.Visit, title string) error {
 	if err := m.sameData(m.compareAll); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(all, func(v doctor.Visit) bool { return v.Report.Learner }) {
+	if slices.ContainsFunc(all, func(v survey.Visit) bool { return v.Report.Learner }) {
 		m.say("Done. All voters have the same data. A learner tells no hash.\n")
 		return nil
 	}
@@ -294,7 +295,7 @@ func (m *migration) switchOver(which, all []doctor.Visit, title string) error {
 }
 
 // moveLeader lets another voter lead. Without that the clients would wait for an election.
-func (m *migration) moveLeader(from doctor.Visit, all []doctor.Visit) {
+func (m *migration) moveLeader(from survey.Visit, all []survey.Visit) {
 	for _, v := range all {
 		if v.Report == nil || v.Report.Learner || v.Report.Member == from.Report.Member {
 			continue
@@ -329,7 +330,7 @@ func (m *migration) at(ep string, f func(context.Context, *client.Client) error)
 func (m *migration) await(member string) error {
 	for {
 		for _, v := range m.look() {
-			if r := v.Report; r != nil && r.Member == member && r.Server == doctor.Cairn &&
+			if r := v.Report; r != nil && r.Member == member && r.Server == survey.Cairn &&
 				r.Leader != "" {
 				return nil
 			}
@@ -382,7 +383,7 @@ func (m *migration) compareNewcomer(cfg *client.Config, added uint64) error {
 		if v.Report == nil {
 			continue
 		}
-		serves := slices.ContainsFunc(v.Report.Members, func(o doctor.Member) bool {
+		serves := slices.ContainsFunc(v.Report.Members, func(o survey.Member) bool {
 			return o.ID == id && o.Name != ""
 		})
 		if !serves || v.Report.Member == id && v.Report.Learner {
@@ -393,7 +394,7 @@ func (m *migration) compareNewcomer(cfg *client.Config, added uint64) error {
 }
 
 // compare compares the hashes of all voters at a revision that all have.
-func (m *migration) compare(visits []doctor.Visit) error {
+func (m *migration) compare(visits []survey.Visit) error {
 	var eps []string
 	rev := int64(0)
 	for _, v := range visits {
@@ -471,7 +472,7 @@ func (m *migration) hashes(eps []string, rev int64) ([]*client.HashKVResponse, e
 
 // replaceAll replaces the etcds by new members. Earlier runs of the command may have replaced some
 // of them.
-func (m *migration) replaceAll(old []doctor.Visit) error {
+func (m *migration) replaceAll(old []survey.Visit) error {
 	if len(m.newcomers) < len(old) {
 		return etcdctl.BadArgs("%d members run etcd: give --new for each of them", len(old))
 	}
@@ -500,7 +501,7 @@ func (m *migration) replaceAll(old []doctor.Visit) error {
 		remaining.Endpoints = slices.DeleteFunc(remaining.Endpoints, func(ep string) bool {
 			return ep == old[i].Endpoint
 		})
-		look := func() []doctor.Visit { return m.findNewcomers(&remaining, old[i].Report.Member) }
+		look := func() []survey.Visit { return m.findNewcomers(&remaining, old[i].Report.Member) }
 		if err := m.awaitLinks(look); err != nil {
 			return err
 		}

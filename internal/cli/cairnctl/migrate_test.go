@@ -12,41 +12,42 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestObstaclesOfAMigration(t *testing.T) {
-	member := func(name string, change func(*doctor.Report)) doctor.Visit {
-		r := &doctor.Report{Member: name, Name: name, Cluster: "c", Server: doctor.Etcd,
+	member := func(name string, change func(*survey.Report)) survey.Visit {
+		r := &survey.Report{Member: name, Name: name, Cluster: "c", Server: survey.Etcd,
 			Version: "3.6.0", Leader: "a",
-			Members: []doctor.Member{{ID: name, Name: name, URLs: []string{"http://a"}}}}
+			Members: []survey.Member{{ID: name, Name: name, URLs: []string{"http://a"}}}}
 		if change != nil {
 			change(r)
 		}
-		return doctor.Visit{Endpoint: "http://" + name, Report: r}
+		return survey.Visit{Endpoint: "http://" + name, Report: r}
 	}
-	for want, visits := range map[string][]doctor.Visit{
+	for want, visits := range map[string][]survey.Visit{
 		"":                  {member("a", nil), member("b", nil)},
 		"again with --user": {{Err: errors.New("etcdserver: user name is empty")}},
 		"with --cacert":     {{Err: doctor.ErrNeedsTLS}},
 		"does not answer: refused": {member("a", nil),
 			{Endpoint: "http://b", Err: errors.New("refused")}},
 		"different clusters": {member("a", nil),
-			member("b", func(r *doctor.Report) { r.Cluster = "d" })},
-		"member 7 was added and has never been started": {member("a", func(r *doctor.Report) {
-			r.Members = append(r.Members, doctor.Member{ID: "7"})
+			member("b", func(r *survey.Report) { r.Cluster = "d" })},
+		"member 7 was added and has never been started": {member("a", func(r *survey.Report) {
+			r.Members = append(r.Members, survey.Member{ID: "7"})
 		})},
-		"member b was not asked": {member("a", func(r *doctor.Report) {
+		"member b was not asked": {member("a", func(r *survey.Report) {
 			r.Members = append(r.Members,
-				doctor.Member{ID: "b", Name: "b", URLs: []string{"http://a"}})
+				survey.Member{ID: "b", Name: "b", URLs: []string{"http://a"}})
 		})},
-		"there is an alarm: NOSPACE": {member("a", func(r *doctor.Report) {
-			r.Alarms = []string{doctor.Alarm("NOSPACE", "a")}
+		"there is an alarm: NOSPACE": {member("a", func(r *survey.Report) {
+			r.Alarms = []string{survey.Alarm("NOSPACE", "a")}
 		})},
-		"goes back to etcd 3.5": {member("a", func(r *doctor.Report) { r.Downgrade = "3.5.0" })},
-		"has no leader":         {member("a", func(r *doctor.Report) { r.Leader = "" })},
+		"goes back to etcd 3.5": {member("a", func(r *survey.Report) { r.Downgrade = "3.5.0" })},
+		"has no leader":         {member("a", func(r *survey.Report) { r.Leader = "" })},
 		"upgrade it to etcd 3.4": {member("a",
-			func(r *doctor.Report) { r.Version = "3.3.27" })},
+			func(r *survey.Report) { r.Version = "3.3.27" })},
 	} {
 		if err := obstacles(visits, nil); want == "" {
 			require.NoError(t, err)
@@ -79,7 +80,7 @@ func TestTheCheckReadsTheFlagsOfEachEtcd(t *testing.T) {
 		pages := map[string]string{
 			"/debug/vars": `{"cmdline":["etcd","--socket-reuse-port",` +
 				`"--peer-auto-tls","--peer-client-cert-auth"]}`,
-			doctor.Path: `{"server":"etcd","version":"3.7.3","leader":"a","member":"` + id +
+			survey.Path: `{"server":"etcd","version":"3.7.3","leader":"a","member":"` + id +
 				`","members":[{"id":"a"},{"id":"b","peerURLs":["https://b:2380"]}]}`,
 		}
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // linkPolls is how long the members have to connect after a start.
@@ -15,7 +16,7 @@ const linkPolls = 20
 
 // awaitLinks returns an error unless each cairn member is connected to all other members. It is not
 // enough that each one reaches the leader, because the move stops the etcd that leads.
-func (m *migration) awaitLinks(look func() []doctor.Visit) error {
+func (m *migration) awaitLinks(look func() []survey.Visit) error {
 	for polls := 1; ; polls++ {
 		err := brokenLinks(look())
 		if err == nil {
@@ -32,20 +33,20 @@ func (m *migration) awaitLinks(look func() []doctor.Visit) error {
 }
 
 // brokenLinks names the connections of cairn members that do not work. An etcd reports none.
-func brokenLinks(visits []doctor.Visit) error {
+func brokenLinks(visits []survey.Visit) error {
 	var all []error
 	for _, v := range visits {
 		r := v.Report
 		if r == nil {
 			all = append(all, fmt.Errorf("%s does not answer: %w", v.Endpoint, v.Err))
 		}
-		if r == nil || r.Server != doctor.Cairn {
+		if r == nil || r.Server != survey.Cairn {
 			continue
 		}
 		if reason := r.RefusedFiles[doctor.PeerRenewal]; reason != "" {
 			all = append(all, fmt.Errorf("member %s cannot connect again: %s", r.Name, reason))
 		}
-		links := map[string]doctor.Peer{}
+		links := map[string]survey.Peer{}
 		for _, p := range r.Peers {
 			links[p.ID] = p
 		}
@@ -62,16 +63,16 @@ func brokenLinks(visits []doctor.Visit) error {
 
 // findNewcomers asks all members, and adds the new ones to the endpoints of cfg. The operator has
 // not named these endpoints, so this computer may have no route to them.
-func (m *migration) findNewcomers(cfg *client.Config, removed string) []doctor.Visit {
+func (m *migration) findNewcomers(cfg *client.Config, removed string) []survey.Visit {
 	ctx := m.cmd.Context()
 	visits := m.app.visitAll(ctx, cfg, cfg.Endpoints)
 	// A follower may still list the removed member.
-	left := doctor.Visit{Report: &doctor.Report{Member: removed}}
-	newcomers := doctor.NextClientURLs(append(slices.Clone(visits), left))
+	left := survey.Visit{Report: &survey.Report{Member: removed}}
+	newcomers := survey.NextClientURLs(append(slices.Clone(visits), left))
 	for _, v := range m.app.visitAll(ctx, cfg, newcomers) {
 		if v.Report == nil {
 			m.say("Warning: cannot check the connections and data of the member at %s: %s. Run "+
-				"`cairn doctor` there before you go on.", v.Endpoint, doctor.Reason(v.Err))
+				"`cairn doctor` there before you go on.", v.Endpoint, survey.Reason(v.Err))
 			continue
 		}
 		cfg.Endpoints = append(cfg.Endpoints, v.Endpoint)

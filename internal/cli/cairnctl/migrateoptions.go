@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // checkOptions finds options of the etcds that cairn enforces, and that etcd ignores.
-func (m *migration) checkOptions(etcds []doctor.Visit) error {
+func (m *migration) checkOptions(etcds []survey.Visit) error {
 	var all []error
 	for _, v := range etcds {
 		r, flags := v.Report, m.flagsOf(v.Endpoint)
@@ -35,8 +35,8 @@ func (m *migration) checkOptions(etcds []doctor.Visit) error {
 }
 
 // usesTLS reports whether anybody connects with TLS to the port whose flags have the prefix.
-func usesTLS(r *doctor.Report, prefix string) bool {
-	return slices.ContainsFunc(r.Members, func(o doctor.Member) bool {
+func usesTLS(r *survey.Report, prefix string) bool {
+	return slices.ContainsFunc(r.Members, func(o survey.Member) bool {
 		urls := o.URLs
 		if prefix != "" {
 			urls = o.PeerURLs

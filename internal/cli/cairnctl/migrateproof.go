@@ -11,9 +11,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // snapshotTries is how often the check takes a snapshot if the cluster changes meanwhile.
@@ -30,9 +30,9 @@ type unloadableError struct{ error }
 
 // prove loads a snapshot of an etcd as a member would, and compares the result with that etcd. It
 // fails only if it has found a reason against the move.
-func (m *migration) prove(etcds []doctor.Visit) error {
+func (m *migration) prove(etcds []survey.Visit) error {
 	// A learner of etcd tells no hash.
-	voter := slices.IndexFunc(etcds, func(v doctor.Visit) bool { return !v.Report.Learner })
+	voter := slices.IndexFunc(etcds, func(v survey.Visit) bool { return !v.Report.Learner })
 	etcd := etcds[max(voter, 0)]
 	ctx, stop := m.app.Interruptible(m.cmd.Context()) // the snapshot has to be removed
 	defer stop()
@@ -59,7 +59,7 @@ func (m *migration) prove(etcds []doctor.Visit) error {
 	return nil
 }
 
-func (m *migration) compareSnapshot(ctx context.Context, etcd doctor.Visit) error {
+func (m *migration) compareSnapshot(ctx context.Context, etcd survey.Visit) error {
 	dir, err := os.MkdirTemp("", "cairn-check-")
 	if err != nil {
 		return err

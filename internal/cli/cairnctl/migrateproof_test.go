@@ -11,12 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -46,9 +46,9 @@ func TestOnlyEqualSummariesProveAMove(t *testing.T) {
 // runProof runs only the last step of --check, with a learner and with s.
 func runProof(t *testing.T, s *fakekv.Server) (code int, output string) {
 	learner := fakekv.Start(t)
-	etcds := []doctor.Visit{
-		{Endpoint: learner.Addr, Report: &doctor.Report{Name: "new", Learner: true}},
-		{Endpoint: s.Addr, Report: &doctor.Report{Name: "a"}}}
+	etcds := []survey.Visit{
+		{Endpoint: learner.Addr, Report: &survey.Report{Name: "new", Learner: true}},
+		{Endpoint: s.Addr, Report: &survey.Report{Name: "a"}}}
 	p, stdout, stderr := program(t, s, "", "prove", "--command-timeout", testtime.Patience.String(),
 		"--dial-timeout", testtime.Patience.String())
 	p.Extend = func(session *etcdctl.Session) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -35,7 +35,7 @@ func (f givenFlags) differences() (advice []string) {
 }
 
 // warnOfUsers names what cairn refuses in a cluster with users, and the etcds may allow.
-func (m *migration) warnOfUsers(etcds []doctor.Visit) {
+func (m *migration) warnOfUsers(etcds []survey.Visit) {
 	if len(etcds) == 0 {
 		return
 	}
@@ -52,7 +52,7 @@ func (m *migration) warnOfUsers(etcds []doctor.Visit) {
 	}
 	m.say("Warning: authentication is on. With cairn, a new password ends the watches of its " +
 		"user.\nThe v2 API and /debug need a user, and a client certificate must name one.")
-	if slices.ContainsFunc(etcds, func(v doctor.Visit) bool {
+	if slices.ContainsFunc(etcds, func(v survey.Visit) bool {
 		return wire.CompareVersions(v.Report.Version, "3.7.0") < 0
 	}) {
 		m.say("The call Status needs a user, too, as in etcd 3.7. RabbitMQ then does not start.")

@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // tellOutlook prints the zones, who waits, and the failure tolerance of a cluster with autopilot.
 // The doctor has findings for the waits of others than spares.
-func tellOutlook(t *text, visits []doctor.Visit, onlySpares bool) {
+func tellOutlook(t *text, visits []survey.Visit, onlySpares bool) {
 	zones := map[string][]string{}
 	for _, v := range visits {
 		if r := v.Report; r != nil && r.Autopilot != nil {

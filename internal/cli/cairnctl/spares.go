@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // isSpare asks for a page that needs no user, and that costs a member nothing.
@@ -26,7 +26,7 @@ func isSpare(ctx context.Context, cfg *client.Config, endpoint string) (bool, er
 		return false, err
 	}
 	_ = resp.Body.Close() // only the header matters
-	spare := resp.Header.Get(doctor.SpareHeader) != ""
+	spare := resp.Header.Get(survey.SpareHeader) != ""
 	if !spare && resp.StatusCode != http.StatusOK { // it may not have found its cluster yet
 		return false, errors.New(resp.Status)
 	}

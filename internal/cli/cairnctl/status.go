@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 func (a *app) memberStatus() *cobra.Command {
@@ -32,7 +33,7 @@ members are more than one cluster.`,
 				return err
 			}
 			visits, spares := a.everyMember(cmd.Context(), cfg)
-			slices.SortStableFunc(visits, func(v, w doctor.Visit) int {
+			slices.SortStableFunc(visits, func(v, w survey.Visit) int {
 				return cmp.Compare(nameOf(v), nameOf(w))
 			})
 			finish := []string{doctor.FinishUpgrade}
@@ -40,7 +41,7 @@ members are more than one cluster.`,
 			if err := a.print(a.statusLines(visits, spares, finish[0])); err != nil {
 				return err
 			}
-			hasTrouble := func(v doctor.Visit) bool { return v.TroubleAmong(visits) != "" }
+			hasTrouble := func(v survey.Visit) bool { return v.TroubleAmong(visits) != "" }
 			if slices.ContainsFunc(visits, hasTrouble) {
 				return etcdctl.ErrReported
 			}
@@ -50,7 +51,7 @@ members are more than one cluster.`,
 }
 
 // nameOf sorts members that do not answer behind the others.
-func nameOf(v doctor.Visit) string {
+func nameOf(v survey.Visit) string {
 	if v.Report == nil {
 		return "\xff" + v.Endpoint
 	}
@@ -58,7 +59,7 @@ func nameOf(v doctor.Visit) string {
 }
 
 // programOf leaves out the commit of a build between releases, so that a line fits a terminal.
-func programOf(r *doctor.Report) string {
+func programOf(r *survey.Report) string {
 	short := *r
 	short.Release, _, _ = strings.Cut(r.Release, "+")
 	return short.Program()
@@ -66,14 +67,14 @@ func programOf(r *doctor.Report) string {
 
 const statusRow = "%-*s  %-*s  %-8s  %-*s  %8s  %7s  "
 
-func (a *app) statusLines(visits, spares []doctor.Visit, finish string) view {
+func (a *app) statusLines(visits, spares []survey.Visit, finish string) view {
 	return view{
 		simple: func(t *text) {
 			paint := terminal.Paint(a.Stdout)
 			name, endpoint, newest := len("MEMBER"), len("ENDPOINT"), uint64(0)
 			server := 12
 			for _, v := range visits {
-				endpoint = max(endpoint, len(doctor.Address(v.Endpoint)))
+				endpoint = max(endpoint, len(survey.Address(v.Endpoint)))
 				if v.Report != nil {
 					name = max(name, len(v.Report.Name))
 					server = max(server, len(programOf(v.Report)))
@@ -92,8 +93,8 @@ func (a *app) statusLines(visits, spares []doctor.Visit, finish string) view {
 				r, colour, trouble := v.Report, "", v.TroubleAmong(visits)
 				if r == nil {
 					f, known := doctor.Diagnose(visits, v, time.Now())
-					r = &doctor.Report{Name: cmp.Or(known, "?")}
-					if f.Code == doctor.NoMember && !errors.Is(v.Err, doctor.ErrJoiner) {
+					r = &survey.Report{Name: cmp.Or(known, "?")}
+					if f.Code == doctor.NoMember && !errors.Is(v.Err, survey.ErrJoiner) {
 						trouble = "no member"
 					}
 					if f.Code != "no-answer" && !slices.Contains(advice, f.Advice) {
@@ -115,7 +116,7 @@ func (a *app) statusLines(visits, spares []doctor.Visit, finish string) view {
 					state, colour = "slow disk", terminal.Yellow
 				}
 				line := fmt.Sprintf(statusRow, name, cut(r.Name, name), endpoint,
-					cut(doctor.Address(v.Endpoint), endpoint), role,
+					cut(survey.Address(v.Endpoint), endpoint), role,
 					server, programOf(r), data, behind)
 				line += state
 				if colour != "" {

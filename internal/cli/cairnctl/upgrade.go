@@ -12,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -23,8 +24,8 @@ Upgrade standbys and other readers of the archive first.`
 
 const olderReaders = "Upgrade all standbys: older ones cannot read the archive after the finish."
 
-func hasArchive(visits []doctor.Visit) bool {
-	return slices.ContainsFunc(visits, func(v doctor.Visit) bool {
+func hasArchive(visits []survey.Visit) bool {
+	return slices.ContainsFunc(visits, func(v survey.Visit) bool {
 		return v.Report != nil && v.Report.Archive != nil
 	})
 }
@@ -103,7 +104,7 @@ func (m *migration) finish() error {
 		"members: run `cairn doctor`")
 }
 
-func andLevel(visits []doctor.Visit) string {
+func andLevel(visits []survey.Visit) string {
 	if level := visits[0].Report.ClusterProtocol; level != 0 {
 		return fmt.Sprint(", and protocol level ", level)
 	}
@@ -111,9 +112,9 @@ func andLevel(visits []doctor.Visit) string {
 }
 
 // finished reports whether each member confirms the highest version and protocol level.
-func finished(visits []doctor.Visit) (version string, done bool) {
+func finished(visits []survey.Visit) (version string, done bool) {
 	now, want, _ := doctor.OpenUpgrade(visits)
-	return now, now != "" && now == want && !slices.ContainsFunc(visits, func(v doctor.Visit) bool {
+	return now, now != "" && now == want && !slices.ContainsFunc(visits, func(v survey.Visit) bool {
 		return v.Report.ClusterProtocol != 0 && v.Report.ClusterProtocol < v.Report.Protocol
 	})
 }

@@ -1,9 +1,8 @@
-// Package doctor finds problems of a cluster in the reports of its members. A report describes the
-// member itself and its connections to the other members.
+// Package survey has the reports of members, and what follows from them for a start or a recovery.
+// A report describes the member itself and its connections to the other members.
 //
-// It must never send a request to a member, and stores nothing: it only judges the reports that it
-// gets.
-package doctor
+// It must never send a request to a member, and stores nothing: its callers make the visits.
+package survey
 
 import (
 	"fmt"
@@ -194,4 +193,5 @@ type Visit struct {
 	Quorum bool           // the member has served a linearizable read
 }
 
-func (v Visit) byPeer() bool { return v.Member != "" }
+// ByPeer reports whether another member has made the visit, at the peer port.
+func (v Visit) ByPeer() bool { return v.Member != "" }

@@ -1,4 +1,4 @@
-package doctor
+package survey
 
 import (
 	"cmp"
@@ -98,7 +98,7 @@ func (r *Report) quorumOf(counts func(Member) bool) bool {
 // compareSurvivors lets all survivors choose the same one, or two commands at once would make two
 // clusters.
 func (r *Recovery) compareSurvivors(me *Report, reports []*Report) {
-	alarms := newestAlarms(reports)
+	alarms := NewestAlarms(reports)
 	corrupt := func(o *Report) bool {
 		return o.Damaged || slices.Contains(alarms, Alarm("CORRUPT", o.Member))
 	}
@@ -107,7 +107,7 @@ func (r *Recovery) compareSurvivors(me *Report, reports []*Report) {
 		switch {
 		case o.Position == nil:
 			r.object("%s runs, and does not tell which data it has. Stop it for good", o.Name)
-		case descent(me, o) == 0 && parted(me, o):
+		case descent(me, o) == 0 && Parted(me, o):
 			r.object("%s has another history: it holds %v, and %s holds %v. Stop the one whose "+
 				"data you give up", o.Name, o.Position, me.Name, me.Position)
 		case !corrupt(o):
@@ -166,13 +166,14 @@ func compareLogs(a, b *Report) int {
 func (r *Recovery) compareArchive(me *Report) {
 	lead := me.ArchiveLead
 	if lead.Timeline != "" {
-		r.object("%s", lead.advice(me))
+		r.object("%s", lead.Advice(me))
 	} else if lead.Error != "" {
 		r.warn("the archive may have newer writes, but %s cannot read it (%s)", me.Name, lead.Error)
 	}
 }
 
-func (l ArchiveLead) advice(r *Report) string {
+// Advice says what to do in place of a recovery from the member of r.
+func (l ArchiveLead) Advice(r *Report) string {
 	if l.Promoted {
 		return fmt.Sprintf("a standby of %s was promoted, so after a recovery two clusters take "+
 			"writes. Use the standby", l.Timeline)

@@ -1,6 +1,11 @@
-package doctor
+package survey
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -26,26 +31,21 @@ func HealthOf(v wire.Verdict) *Health {
 	return h
 }
 
-func (h *Health) is(c wire.Cause) bool { return h != nil && h.Cause == c.String() }
+// Is reports whether the verdict has this cause. h may be nil.
+func (h *Health) Is(c wire.Cause) bool { return h != nil && h.Cause == c.String() }
 
 // Slow reports whether the member serves, but says that its disk is slower than the others.
 func (r *Report) Slow() bool { return r.Health != nil && r.Health.Slow }
 
-// diskHangs also covers what no comparison can show: an only voter, or a hang of all disks.
-func (r *Report) diskHangs() bool {
-	return r.Health.is(wire.CauseLateLog) || r.Sync.Waiting > syncHangs
+const syncHangs = 3 // seconds
+
+// DiskHangs also covers what no comparison can show: an only voter, or a hang of all disks.
+func (r *Report) DiskHangs() bool {
+	return r.Health.Is(wire.CauseLateLog) || r.Sync.Waiting > syncHangs
 }
 
 // Leaderless reports whether the member knows no leader, or does not reach the one that it knows.
-func (r *Report) Leaderless() bool { return r.Leader == "" || r.Health.is(wire.CauseNoQuorum) }
-
-// isBehind guesses from the missing entries only for a member without a verdict.
-func (r *Report) isBehind(entries uint64) bool {
-	if r.Health == nil {
-		return entries > behindLimit
-	}
-	return r.Health.is(wire.CauseBehind) || r.Health.is(wire.CauseStarting) && entries > 0
-}
+func (r *Report) Leaderless() bool { return r.Leader == "" || r.Health.Is(wire.CauseNoQuorum) }
 
 const promotedTrouble = "a standby was promoted"
 
@@ -54,7 +54,7 @@ func (v Visit) Trouble() string {
 	outage, r := v.Outage(), v.Report
 	switch {
 	case outage != "" || r == nil:
-	case r.Archive.hasRival():
+	case r.Archive.HasRival():
 		return promotedTrouble
 	case len(r.SecondClusters) > 0:
 		return "second cluster at " + strings.Join(r.SecondClusters, ", ")
@@ -83,12 +83,27 @@ func (v Visit) Outage() string {
 		return "another history: holds " + r.Holds
 	case r.Leaderless():
 		return "no leader"
-	case r.Gate.holdsBack():
+	case r.Gate.HoldsBack():
 		return "waits at the gate " + r.Gate.Name
-	case r.diskHangs():
+	case r.DiskHangs():
 		return wire.CauseLateLog.Text()
 	case r.Health != nil:
 		return r.Health.Reason
 	}
 	return ""
+}
+
+// Reason is the error of a visit without the endpoint, which the reader knows.
+func Reason(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "no answer in time"
+	}
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		err = e.Err
+	}
+	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "dial" {
+		err = e.Err
+	}
+	text := strings.TrimPrefix(fmt.Sprint(err), "connect: ")
+	return strings.TrimPrefix(text, "tls: failed to verify certificate: ")
 }

@@ -1,4 +1,4 @@
-package doctor
+package survey
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ type ArchiveWitness struct {
 }
 
 // StillReads reports whether the member has not yet ended its first look for a promotion.
-func (a *Archive) StillReads() bool { return a != nil && a.Waits && !a.hasRival() }
+func (a *Archive) StillReads() bool { return a != nil && a.Waits && !a.HasRival() }
 
 // JudgeStartWithoutArchive returns why a member that cannot read the archive must not serve yet.
 //

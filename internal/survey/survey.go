@@ -1,4 +1,4 @@
-package doctor
+package survey
 
 import (
 	"slices"
@@ -96,4 +96,15 @@ func Address(endpoint string) string {
 
 func (r *Report) lists(id string) bool {
 	return slices.ContainsFunc(r.Members, func(m Member) bool { return m.ID == id })
+}
+
+// NewestAlarms returns those of the newest reports. A member that is behind may have ended ones.
+func NewestAlarms(reports []*Report) (alarms []string) {
+	for _, r := range reports {
+		if !slices.ContainsFunc(reports, func(o *Report) bool { return o.Applied > r.Applied }) {
+			alarms = append(alarms, r.Alarms...)
+		}
+	}
+	slices.Sort(alarms)
+	return slices.Compact(alarms)
 }

@@ -1,4 +1,4 @@
-package doctor
+package survey
 
 import (
 	"io"
@@ -136,13 +136,4 @@ func TestARehearsalHidesNoOtherTrouble(t *testing.T) {
 	require.Empty(t, v.Outage())
 	v.Report.Archive.Promotion.Outlived = false
 	require.Equal(t, "a standby was promoted", v.Outage())
-}
-
-func TestAClusterThatWaitsAfterAPromotionHasNoTolerance(t *testing.T) {
-	for _, serves := range []bool{true, false} {
-		_, tolerance := Outlook([]Visit{{Report: &Report{IsLeader: true, Leader: "a",
-			Autopilot: &Autopilot{FailureTolerance: 1},
-			Archive:   &Archive{Promotion: &Promotion{Outlived: serves}}}}})
-		require.Equal(t, serves, tolerance != nil)
-	}
 }
