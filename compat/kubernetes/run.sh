@@ -37,8 +37,9 @@ cp go.mod go.sum "$cache"
 new_go mod edit -replace "k8s.io/apiserver=$apiserver" -replace "github.com/cairn-kv/cairn=$root" \
 	-replace "github.com/cairn-kv/cairn/compat=$root/compat" "$cache/go.mod"
 
-if [ -z "${SERVER:-}" ]; then
-	export SERVER=$tmp/cairn
+export SERVER=${SERVER:-${CAIRN_BIN:-}}
+if [ -z "$SERVER" ]; then
+	SERVER=$tmp/cairn
 	(cd "$root" && CGO_ENABLED=0 go build -o "$SERVER" ./cmd/cairn)
 fi
 flags=(-modfile "$cache/go.mod" -mod mod -vet off)

@@ -3,22 +3,21 @@
 package testserver
 
 import (
-	"fmt"
+	"errors"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/kubernetes"
 	"go.etcd.io/etcd/server/v3/embed"
 	storagetesting "k8s.io/apiserver/pkg/storage/testing"
+
+	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // T is the test that owns a server.
@@ -70,31 +69,22 @@ func RunEtcd(t T, changes ...func(*embed.Config)) *kubernetes.Client {
 	if cfg.ClientTLSInfo.ClientCertAuth {
 		args = append(args, "--client-cert-auth")
 	}
-	log, err := os.Create(filepath.Join(t.TempDir(), "server.log"))
+	var server process.Server
+	err := server.Exec(append([]string{os.Getenv("SERVER")}, args...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(os.Getenv("SERVER"), args...)
-	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
+	t.Cleanup(server.Kill)
+	err = server.Poll(t.Context(), func() error { return checkReady(cfg.ListenClientUrls[0]) })
+	if err != nil {
 		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		log.Close()
-	})
-	if err := ready(cfg); err != nil {
-		text, _ := os.ReadFile(log.Name())
-		t.Fatalf("%v\n%s", err, text)
 	}
 	tls, err := cfg.ClientTLSInfo.ClientConfig()
 	if err != nil {
 		t.Fatal(err)
 	}
 	c, err := kubernetes.New(clientv3.Config{TLS: tls, Endpoints: []string{client},
-		DialTimeout: 10 * time.Second})
+		DialTimeout: testtime.Patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,24 +95,20 @@ func RunEtcd(t T, changes ...func(*embed.Config)) *kubernetes.Client {
 	return c
 }
 
-// ready waits until the server serves.
-func ready(cfg *embed.Config) error {
-	u := cfg.ListenClientUrls[0]
-	for range 3000 {
-		time.Sleep(20 * time.Millisecond)
-		if u.Scheme == "https" { // without a client certificate, only the port shows it
-			if c, err := net.Dial("tcp", u.Host); err == nil {
-				return c.Close()
-			}
-			continue
+func checkReady(u url.URL) error {
+	if u.Scheme == "https" { // without a client certificate, only the port shows it
+		c, err := net.Dial("tcp", u.Host)
+		if err != nil {
+			return err
 		}
-		resp, err := http.Get(strings.TrimSuffix(u.String(), "/") + "/readyz")
-		if err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == http.StatusOK {
-				return nil
-			}
-		}
+		return c.Close()
 	}
-	return fmt.Errorf("the server at %s does not serve", u.String())
+	resp, err := http.Get(strings.TrimSuffix(u.String(), "/") + "/readyz")
+	if err != nil {
+		return err
+	}
+	if resp.StatusCode != http.StatusOK {
+		err = errors.New(resp.Status)
+	}
+	return errors.Join(err, resp.Body.Close())
 }
