@@ -2,13 +2,10 @@ package virtual
 
 import (
 	"runtime"
-	"runtime/debug"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Test runs f in virtual time.
@@ -38,20 +35,4 @@ func Test(t *testing.T, f func(t *testing.T)) {
 		})
 		f(t)
 	})
-}
-
-// watchClock ends the program if virtual time stands still. No timeout of the test could do that.
-func watchClock(name string, ticks *atomic.Int64, done <-chan struct{}) {
-	for last, moved := int64(0), time.Now(); time.Since(moved) < testtime.Patience; {
-		select {
-		case <-done:
-			return
-		case <-time.After(time.Second):
-		}
-		if now := ticks.Load(); now != last {
-			last, moved = now, time.Now()
-		}
-	}
-	debug.SetTraceback("all")
-	panic(name + ": virtual time stands still: look for a goroutine that is not \"durable\"")
 }
