@@ -17,7 +17,7 @@ func TestCommandsOfTheArchiveGuide(t *testing.T) {
 # The test copy starts without the archive, and an undo reaches the timeline before the restore.
 ETCD_ARCHIVE= ETCD_LISTEN_PEER_URLS=http://localhost:12380 ETCD_LISTEN_CLIENT_URLS=http://localhost:12379 \
   ETCD_ADVERTISE_CLIENT_URLS=http://localhost:12379 cairn --data-dir practice 2>practice.log &
-settle 'grep -q "ready to serve" practice.log'
+eventually grep -q "ready to serve" practice.log
 cairn get app/color --endpoints localhost:12379 | grep blue
 cairn del app/color
 cairn undo app/ --at rev:2 --yes | grep "Done: 1 key"
@@ -32,7 +32,7 @@ cairn archive key archive.key
 mkdir archive
 export ETCD_ARCHIVE=$PWD/archive ETCD_ARCHIVE_KEY_FILE=$PWD/archive.key
 cairn --data-dir first 2>first.log & echo $! >first.pid
-settle 'ls archive/*/base/*/done'
+eventually ls archive/*/base/*/done
 cairn put app/color blue
 cairn() { # notes the process of the promoted standby
   if [ "$*" = "--data-dir standby" ]; then echo $BASHPID >standby.pid; exec cairn "$@"; fi
@@ -44,7 +44,7 @@ cairn put app/size 12
 kill "$(cat standby.pid)"
 `+ended("standby.pid")+`
 cairn archive promote --force
-settle 'curl -sf localhost:2379/health'
+eventually curl -sf localhost:2379/health
 test "$(cairn get app/size --print-value-only)" = 12
 `)
 }

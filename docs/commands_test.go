@@ -94,7 +94,7 @@ export PATH="$PWD/bin:$PATH"
 OUT=server
 cairn --listen-peer-urls http://localhost:2380 \
   --listen-client-urls http://localhost:2379 --advertise-client-urls http://localhost:2379 >$OUT 2>&1 &
-settle 'grep -q "ready to serve" "$OUT"'
+eventually grep -q "ready to serve" "$OUT"
 `
 
 // The first commands of the page end the alarm of a full database. The last one on the page writes,
@@ -109,15 +109,10 @@ etcdctl alarm list | grep NOSPACE
 `, "")
 }
 
-// settle waits for the condition of a background block. When a command fails, the trap shows the
-// output of its block.
-const settle = `
+// prelude begins each script. When a command fails, the trap shows its output.
+var prelude = testtime.Shell + `
 set -e
 trap 'code=$?; [ $code = 0 ] || cat "$OUT"; exit $code' EXIT
-settle() {
-  for i in $(seq 600); do eval "$1" && return; sleep 0.05; done
-  echo "a command in the background does not come to: $1"; exit 1
-}
 `
 
 // runPage runs the commands of a page between those of before and after.
@@ -136,7 +131,7 @@ func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 	}
 	here := strings.NewReplacer(pairs...).Replace
 
-	script := settle + here(before)
+	script := prelude + here(before)
 	type expectation struct {
 		out   string
 		shown manual.Block
@@ -157,10 +152,10 @@ func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 		case b.Comment == "build":
 			script += fmt.Sprintf("(PATH=%s:$PATH\n%s)\nPATH=$PWD/bin:$PATH\n", dir, text)
 		case waits:
-			script += fmt.Sprintf("OUT=%s\n{\n%s} >$OUT 2>&1 &\nsettle '%s'\n", out, text, condition)
+			script += fmt.Sprintf("OUT=%s\n{\n%s} >$OUT 2>&1 &\neventually eval '%s'\n", out, text, condition)
 			background, last = out, out
 		case strings.HasPrefix(b.Comment, "until "):
-			script += fmt.Sprintf("OUT=%s\n{\n%s} >$OUT 2>&1\nsettle '%s'\n", out, text,
+			script += fmt.Sprintf("OUT=%s\n{\n%s} >$OUT 2>&1\neventually eval '%s'\n", out, text,
 				here(strings.TrimPrefix(b.Comment, "until ")))
 			last = out
 		default:

@@ -87,7 +87,7 @@ func inBackground(log, script string) string {
 }
 
 func until(condition string) string {
-	return "until " + strings.TrimSpace(condition) + "; do kill -0 $PPID; sleep 0.1; done\n"
+	return "condition() {\n" + condition + "\n}\neventually condition\n"
 }
 
 func serves(log string) string { return until("grep -q 'ready to serve' " + log) }

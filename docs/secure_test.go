@@ -58,7 +58,7 @@ func shellIn(t *testing.T, dir string) func(script string) string {
 	return func(script string) string {
 		t.Helper()
 		ctx := testtime.Context(t)
-		cmd := exec.CommandContext(ctx, "bash", "-c", machines+script)
+		cmd := exec.CommandContext(ctx, "bash", "-c", testtime.Shell+machines+script)
 		cmd.Dir, cmd.Env = dir, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "UNITS=" + units}
 		cmd.Env = append(cmd.Env, "ETCDCTL_DIAL_TIMEOUT=20s", "ETCDCTL_COMMAND_TIMEOUT=20s")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -4,6 +4,7 @@ package examples
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log"
@@ -11,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/internal/base/ports"
@@ -51,14 +51,19 @@ func startServer(dir string) (server child.Process, address string, err error) {
 	if err != nil {
 		return server, "", err
 	}
-	for end := time.Now().Add(testtime.Patience); ; time.Sleep(10 * time.Millisecond) {
-		text, err := os.ReadFile(logFile)
-		if bytes.Contains(text, []byte("ready to serve")) {
-			return server, address, nil
+
+	var text []byte
+	err = testtime.Poll(context.Background(), func() (err error) {
+		running := server.Running()
+		text, err = os.ReadFile(logFile)
+		if running && !bytes.Contains(text, []byte("ready to serve")) {
+			return errors.New("it is not ready")
 		}
-		if err != nil || !server.Running() || time.Now().After(end) {
-			server.Kill()
-			return server, "", errors.Join(err, fmt.Errorf("the server has not started:\n%s", text))
-		}
+		return err
+	})
+	if err != nil || !server.Running() {
+		server.Kill()
+		return server, "", errors.Join(err, fmt.Errorf("the server has not started:\n%s", text))
 	}
+	return server, address, nil
 }

@@ -31,19 +31,9 @@ step() {
 	echo "$script: $*"
 }
 
-# How long a script waits for what must happen, in seconds. It is the only limit on real time.
-PATIENCE=90
+. "$module/test/testtime/wait.sh"
 
 now() { date +%s%3N; }
-
-# eventually COMMAND...: waits until the command succeeds.
-eventually() {
-	local until=$(($(now) + PATIENCE * 1000))
-	until "$@"; do
-		[ "$(now)" -lt "$until" ] || return 1
-		sleep 0.03
-	done
-}
 
 # --- members -----------------------------------------------------------------------------------------------------------
 
@@ -219,7 +209,7 @@ follow() {
 		# The index of the node comes before that of prevNode, and values cannot have unescaped quotes.
 		modified='"modifiedIndex":([0-9]+)'
 		while :; do
-			out=$(curl -s -m 120 "$K$2${sep}wait=true&waitIndex=$at")
+			out=$(curl -s -m "$PATIENCE" "$K$2${sep}wait=true&waitIndex=$at")
 			if [[ $out =~ $modified ]]; then
 				at=$((BASH_REMATCH[1] + 1))
 				printf '%s %s\n' "$(now)" "$out" >>"$dir/$1.events"

@@ -26,24 +26,24 @@ if [ -z "$binary" ]; then
 fi
 
 . ../../../internal/base/ports/ports.sh
+. ../../testtime/wait.sh
 . ../packages.sh
 free_port && addr=127.0.0.1:$port
 free_port && peer=127.0.0.1:$port
 "$binary" --data-dir "$work/data" --listen-client-urls "http://$addr" --advertise-client-urls "http://$addr" \
 	--listen-peer-urls "http://$peer" --initial-advertise-peer-urls "http://$peer" --initial-cluster "default=http://$peer" >"$work/log" 2>&1 &
 server=$!
-for _ in $(seq 900); do
-	curl -sf "http://$addr/health" >/dev/null && break
+serves() {
 	kill -0 "$server" 2>/dev/null || fail "the server has ended"
-	sleep 0.1
-done
-curl -sf "http://$addr/health" >/dev/null || fail "the server does not serve"
+	curl -sf "http://$addr/health" >/dev/null
+}
+eventually serves || fail "the server does not serve"
 
 ran=0
 drive() { # name, command...
 	local name=$1
 	shift
-	timeout 120 "$@" "$addr" || fail "$name got an unexpected result"
+	timeout "$PATIENCE" "$@" "$addr" || fail "$name got an unexpected result"
 	kill -0 "$server" 2>/dev/null || fail "$name ended the server"
 	ran=$((ran + 1))
 }
@@ -82,15 +82,13 @@ page() { # program, folder to run in, command...
 	shift 2
 	sed "s/localhost:2379/$addr/; s/2379/${addr##*:}/" "page/$program" >"$dir/$program" || fail "$program"
 	(cd "$dir" && exec "$@" "$program") >"$work/printed" 2>&1 &
-	local pid=$! found=
-	for _ in $(seq 900); do
-		grep -q "^app/color is now blue$" "$work/printed" && found=yes && break
-		kill -0 $pid 2>/dev/null || break
-		sleep 0.1
-	done
+	local pid=$!
+	has_printed() { grep -q "^app/color is now blue$" "$work/printed"; }
+	is_done() { has_printed || ! kill -0 $pid 2>/dev/null; }
+	eventually is_done
 	kill $pid 2>/dev/null
 	wait $pid 2>/dev/null
-	[ -n "$found" ] || fail "$program prints: $(cat "$work/printed")"
+	has_printed || fail "$program prints: $(cat "$work/printed")"
 	echo "$program ok"
 	ran=$((ran + 1))
 }
@@ -124,7 +122,7 @@ apart() { # name, command...: exit code 77 means that the client was skipped
 }
 if (cd goclient2 && go mod download) >/dev/null 2>&1; then
 	(cd goclient2 && go vet . && go build -o "$work/goclient2" .) || fail "goclient2 does not build"
-	apart "Go client/v2" ./cluster.sh timeout 120 "$work/goclient2"
+	apart "Go client/v2" ./cluster.sh timeout "$PATIENCE" "$work/goclient2"
 else
 	skip "Go client/v2: its modules cannot be downloaded here"
 fi

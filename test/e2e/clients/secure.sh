@@ -37,6 +37,11 @@ openssl genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048 -out "$work/jwt.pem
 openssl pkey -in "$work/jwt.pem" -pubout -out "$work/jwt.pub" 2>/dev/null
 
 . ../../../internal/base/ports/ports.sh
+. ../../testtime/wait.sh
+serves() {
+	kill -0 "$server" 2>/dev/null || fail "the server has ended"
+	quietly "${way[@]}" "https://$addr/health"
+}
 ctl() { "$CAIRN_BIN" ctl --endpoints "https://$addr" --cacert "$work/ca.pem" --cert "$work/nobody.pem" --key "$work/nobody-key.pem" "$@"; }
 for tokens in simple "jwt,pub-key=$work/jwt.pub,priv-key=$work/jwt.pem,sign-method=PS256,ttl=5m"; do
 	free_port && addr=127.0.0.1:$port
@@ -48,11 +53,7 @@ for tokens in simple "jwt,pub-key=$work/jwt.pub,priv-key=$work/jwt.pem,sign-meth
 		--auth-token "$tokens" >"$work/log" 2>&1 &
 	server=$!
 	way=(curl -sS --cacert "$work/ca.pem" --cert "$work/nobody.pem" --key "$work/nobody-key.pem")
-	for _ in $(seq 900); do
-		"${way[@]}" "https://$addr/health" >/dev/null 2>&1 && break
-		kill -0 "$server" 2>/dev/null || fail "the server has ended"
-		sleep 0.1
-	done
+	eventually serves || fail "the server does not serve"
 	ctl user add root:secret >/dev/null
 	ctl user grant-role root root >/dev/null
 	ctl user add ann:pass >/dev/null
@@ -61,7 +62,7 @@ for tokens in simple "jwt,pub-key=$work/jwt.pub,priv-key=$work/jwt.pem,sign-meth
 	ctl user grant-role ann app >/dev/null
 	ctl put secret/key hidden >/dev/null
 	ctl auth enable >/dev/null
-	timeout 120 "$python" python_users.py "$addr" "$work" || fail "python3-etcd3 got an unexpected result with tokens ${tokens%%,*}"
+	timeout "$PATIENCE" "$python" python_users.py "$addr" "$work" || fail "python3-etcd3 got an unexpected result with tokens ${tokens%%,*}"
 
 	# The gateway ignores the name in a certificate, and accepts a token.
 	body='{"key":"c2VjcmV0L2tleQ=="}'

@@ -48,7 +48,7 @@ for m in m1 m2 m3; do
 done
 start m1 m2 m3
 eventually led m1 m2 m3 || fail "there is no leader"
-auth() { patience=60 req POST "${client[m1]}/v3/auth/$1" -d "$2" && want 200; }
+auth() { req POST "${client[m1]}/v3/auth/$1" -d "$2" && want 200; }
 auth user/add '{"name":"root","password":"stone"}'
 auth user/grant '{"user":"root","role":"root"}'
 auth enable '{}'

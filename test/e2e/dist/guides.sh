@@ -43,10 +43,7 @@ printed() {
 		sed "s/ETCD_TAG/$etcd_tag/; s/VERSION/$version/; s/REGISTRY/registry.test/"
 }
 
-soon() {
-	for _ in {1..120}; do "$@" >/dev/null 2>&1 && return; sleep 0.5; done
-	"$@"
-}
+. "$module/test/testtime/wait.sh"
 
 image() {
 	printed install 'docker load' | bash -ex
@@ -61,7 +58,7 @@ bitnami() {
 	local mount service=(-d --name etcd --network none -e ETCD_ROOT_PASSWORD=secret)
 	podman image exists debian || podman import -q "$debian" debian
 	podman run "${service[@]}" -v old:/bitnami/etcd:U --user 1001 debian etcd --data-dir /bitnami/etcd/data
-	soon podman exec etcd etcdctl put greeting hello
+	eventually quietly podman exec etcd etcdctl put greeting hello
 	podman exec etcd sh -ec 'etcdctl user add root:secret; etcdctl auth enable'
 	podman exec etcd etcdctl --user root:secret snapshot save /bitnami/etcd/backup.db
 	for _ in take-over restart; do
@@ -91,7 +88,7 @@ as_root() { podman exec etcd /opt/bitnami/etcd/bin/etcdctl --dial-timeout 30s --
 replace_container() {
 	podman stop etcd
 	podman run --replace "${service[@]}" "$@" "cairn:$version"
-	soon as_root get greeting
+	eventually quietly as_root get greeting
 	[[ $(podman exec etcd etcdctl put open yes 2>&1 || true) == *"user name is empty"* ]]
 }
 
@@ -100,7 +97,7 @@ boot() {
 	podman image exists debian || podman import -q "$debian" debian
 	podman run -d --name debian --network none --cap-add SYS_ADMIN -w /src -v "$module/deploy:/src/deploy:ro" debian /sbin/init
 	podman cp cairn_*_amd64.deb debian:/src
-	soon podman exec debian etcdctl put old data
+	eventually quietly podman exec debian etcdctl put old data
 	on_debian <<<"echo 'APT::Get::Assume-Yes true;' >/etc/apt/apt.conf.d/yes"
 }
 on_debian() { podman exec debian bash -exc "$(cat)"; }
@@ -142,7 +139,7 @@ unit() {
 		cairn put new data
 		systemctl kill -s KILL --kill-whom=main cairn
 	EOF
-	soon podman exec debian sh -c 'cairn get new | grep data'
+	eventually quietly podman exec debian sh -c 'cairn get new | grep data'
 
 	# A file of etcd that leaves it to the member to find the machine's address.
 	nsenter --net --target "$(podman inspect -f '{{.State.Pid}}' debian)" sh -ec '
@@ -157,7 +154,7 @@ unit() {
 		systemctl daemon-reload
 		systemctl restart cairn || true
 	EOF
-	soon podman exec debian sh -c 'journalctl -u cairn | grep "add AF_NETLINK"'
+	eventually quietly podman exec debian sh -c 'journalctl -u cairn | grep "add AF_NETLINK"'
 }
 
 # Each machine is a container that has its address as its name. They share this script's network.
@@ -180,7 +177,7 @@ secure() (
 		ip address add "10.0.0.$i/32" dev lo
 		podman run -d --name "10.0.0.$i" --network host --cap-add SYS_ADMIN -v "$packages:/src:ro" \
 			-v /run/archive:/var/lib/cairn-archive debian /sbin/init systemd.mask=etcd.service
-		soon each "$i" 'systemctl is-active basic.target'
+		eventually quietly each "$i" 'systemctl is-active basic.target'
 		each "$i" 'apt-get -qq install -y /src/cairn_*_amd64.deb >/dev/null'
 	done
 	cd /run/admin
@@ -191,14 +188,14 @@ secure() (
 	done
 	commands=$(printed change-members 'cluster add' && printed tls 'cluster renew')
 	eval "$commands" </dev/null
-	soon voters 4
-	soon cairn doctor
+	eventually quietly voters 4
+	eventually quietly cairn doctor
 
 	# The steps of "Recover from loss of quorum".
 	each '2 3 4' 'systemctl stop cairn; rm -r /var/lib/cairn/*'
-	soon eval "$(printed recovery 'cairn recover') </dev/null"
+	eventually quietly eval "$(printed recovery 'cairn recover') </dev/null"
 	each 4 'systemctl start --no-block cairn'
-	soon voters 2
+	eventually quietly voters 2
 	color_is blue
 	for m in m2 m3; do cairn cluster remove prod $m; done # for the lists of the restore
 	# shellcheck source=/dev/null
@@ -214,13 +211,13 @@ secure() (
 		mv archive.key /etc/cairn; chown cairn: /etc/cairn/archive.key /var/lib/cairn-archive
 		printf 'archive: /var/lib/cairn-archive\narchive-key-file: /etc/cairn/archive.key\n' >>/etc/cairn/cairn.yaml"
 	each '1 4' "$(printed restore cairn-old)"
-	soon color_is blue
-	soon compgen -G '/run/archive/*/base/*/done'
+	eventually quietly color_is blue
+	eventually quietly compgen -G '/run/archive/*/base/*/done'
 	cairn put app/color green
-	soon sh -c 'cairn history app/ --prefix --values --archive /run/archive --archive-key-file archive.key | grep green'
+	eventually quietly sh -c 'cairn history app/ --prefix --values --archive /run/archive --archive-key-file archive.key | grep green'
 	each '1 4' 'systemctl stop cairn'
 	each '1 4' "$(printed restore cairn-old | sed 's/backup.db/--at latest/; s/restored/again/')"
-	soon color_is green
+	eventually quietly color_is green
 	each 4 'systemctl start cairn-backup'
 	for i in 1 2 3 4; do ip address del "10.0.0.$i/32" dev lo; done
 )
@@ -247,16 +244,16 @@ kubernetes() {
 		(.volumeMounts[].mountPath | "--volume=\(.):\(.)"), .image, .command[]')
 	podman run -d --name etcd --network host "${args[@]}"
 	for probe in $(pod etcd | jq -r '.spec.containers[0] | (.livenessProbe, .readinessProbe, .startupProbe).httpGet.path'); do
-		soon curl -fsS "127.0.0.1:2381$probe"
+		eventually quietly curl -fsS "127.0.0.1:2381$probe"
 	done
 	mapfile -t args < <(pod kube-apiserver | jq -r '.spec.containers[0].command[]')
 	"${args[@]}" 2>/run/apiserver.log &
 	export KUBECONFIG=/etc/kubernetes/super-admin.conf KUBECACHEDIR=/run/kube
-	soon kubectl get --raw /readyz
-	soon kubectl create serviceaccount default
+	eventually quietly kubectl get --raw /readyz
+	eventually quietly kubectl create serviceaccount default
 	kubectl run first --image none
 	podman restart etcd
-	soon kubectl run second --image none
+	eventually quietly kubectl run second --image none
 	kubectl get pod first second
 	# The API server checks the objects. No pod starts, so Helm must not wait for the job of a hook.
 	for command in 'helm install my' 'helm upgrade my'; do

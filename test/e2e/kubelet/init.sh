@@ -62,7 +62,7 @@ jq -n '{apiVersion: "storage.k8s.io/v1", kind: "StorageClass",
 	kubectl create -f -
 
 kubectl wait --for condition=Ready node/n1 --timeout "${PATIENCE}s"
-eventually kubectl get serviceaccount default
+eventually quietly kubectl get serviceaccount default
 if [[ $NEEDS == *dns* ]]; then
 	kubectl -n kube-system rollout status deployment coredns --timeout "${PATIENCE}s"
 fi

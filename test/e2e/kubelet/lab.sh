@@ -43,7 +43,7 @@ start_machine() {
 			"$here/machine.sh" "$1"
 	) >"$LAB/logs/n$1/machine.log" 2>&1 &
 	echo $! >"$LAB/n$1/pid"
-	eventually test -e "$LAB/n$1/ready" || fail "n$1: $(cat "$LAB/logs/n$1/machine.log")"
+	eventually quietly test -e "$LAB/n$1/ready" || fail "n$1: $(cat "$LAB/logs/n$1/machine.log")"
 }
 
 # run_part FILE: no part may take more than half an hour.

@@ -15,18 +15,8 @@ same() { [ "$1" = "$2" ] || fail "$3: got \"$1\", want \"$2\""; }
 # contains TEXT PART WHAT
 contains() { [[ $1 == *"$2"* ]] || fail "$3: no \"$2\" in: $1"; }
 
-# eventually COMMAND... repeats a command until it succeeds. If that takes too long, it prints the
-# last output and fails.
-eventually() {
-	local out end=$((SECONDS + PATIENCE))
-	until out=$("$@" 2>&1); do
-		if [ $SECONDS -ge $end ]; then
-			echo "gave up on \"$*\": $out" >&2
-			return 1
-		fi
-		sleep 1
-	done
-}
+# shellcheck source=../../testtime/wait.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../testtime/wait.sh"
 
 # on N COMMAND... runs a command on the machine nN.
 on() {
@@ -78,7 +68,7 @@ use_namespace() {
 	KUBECONFIG=$(mktemp)
 	cp "$LAB/n1/etc/kubernetes/admin.conf" "$KUBECONFIG"
 	kubectl config set-context --current --namespace "$1" >/dev/null
-	eventually kubectl get serviceaccount default
+	eventually quietly kubectl get serviceaccount default
 }
 
 # volume_of CLAIM prints the directory of a claim's volume.

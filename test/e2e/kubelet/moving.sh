@@ -12,8 +12,8 @@ is_closed() { contains "$(anonymous "$(service)")" "user name is empty" "a put w
 # begin_with CHART FLAG...
 begin_with() {
 	helm install my "$@" --wait --timeout "${PATIENCE}s"
-	[ -z "$(password)" ] || eventually is_closed
-	eventually ctl put greeting hello
+	[ -z "$(password)" ] || eventually quietly is_closed
+	eventually quietly ctl put greeting hello
 }
 
 # refused TEXT CHART FLAG...: the upgrade fails, and leaves the pods alone.

@@ -46,7 +46,7 @@ ctl() {
 set_quota() {
 	kubectl create quota all \
 		--hard requests.cpu=1,requests.memory=3584Mi,limits.cpu=3500m,limits.memory=4Gi
-	eventually kubectl wait --for 'jsonpath={.status.used.limits\.cpu}' quota/all
+	eventually quietly kubectl wait --for 'jsonpath={.status.used.limits\.cpu}' quota/all
 }
 
 # anonymous ADDRESS prints the response to a put without a user.
@@ -62,7 +62,7 @@ has_voters() {
 whole() {
 	local i
 	rolled_out
-	eventually has_voters "$1"
+	eventually quietly has_voters "$1"
 	for ((i = 0; i < $1; i++)); do
 		same "$(at=$(address_of $i) ctl get greeting --print-value-only)" hello "the data of pod $i"
 		[ -n "$(password)" ] || continue

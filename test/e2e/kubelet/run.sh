@@ -67,7 +67,7 @@ run_lab() {
 	(
 		echo $BASHPID >"$group/$1/cgroup.procs"
 		# The two signals end the lab even if SIGKILL has ended this script.
-		exec env -i LAB="$work/$1" LOGS="$2" PATIENCE="${PATIENCE:-240}" \
+		exec env -i LAB="$work/$1" LOGS="$2" PATIENCE="${PATIENCE:-}" \
 			NEEDS="$(grep -h '^# Needs:' "${@:3}")" \
 			PATH=/usr/sbin:/usr/bin:/sbin:/bin setpriv --pdeathsig KILL \
 			unshare --net --mount --pid --cgroup --kill-child --mount-proc \

@@ -26,7 +26,7 @@ wrong_values() {
 
 unfit_cluster() {
 	local id
-	eventually ctl member add absent --learner --peer-urls http://127.0.0.1:1
+	eventually quietly ctl member add absent --learner --peer-urls http://127.0.0.1:1
 	id=$(ctl member list | grep unstarted | cut -d , -f 1)
 	refused my-etcd-check "${right[@]}"
 	contains "$(kubectl logs job/my-etcd-check)" "has never been started" "the log of the job"
@@ -37,8 +37,8 @@ etcd_gives_up() { logs_say 2 "failed to create snapshot directory"; }
 
 there_and_back() {
 	helm rollback my 1
-	eventually etcd_gives_up
-	eventually ctl put during rollback
+	eventually quietly etcd_gives_up
+	eventually quietly ctl put during rollback
 	helm rollback my --wait --timeout "${PATIENCE}s"
 	whole 3
 }

@@ -36,7 +36,7 @@ apply:
   skipPhases: [preflight, kubelet-config, addon]
 END
 	on 1 kubeadm upgrade apply --config "$LAB/upgrade.yaml"
-	eventually runs_image "$new"
+	eventually quietly runs_image "$new"
 	has_voters 3
 }
 

@@ -34,16 +34,16 @@ move() {
 	as_operator "cairn migrate cluster" >"$progress" 2>&1 &
 	guide=$!
 	for step in 1 2 3; do
-		eventually grep "^Step $step of 3" "$progress" || fail "$(cat "$progress")"
+		eventually quietly grep "^Step $step of 3" "$progress" || fail "$(cat "$progress")"
 		n=$(sed -n "s/^Step $step of 3: n\(.\).*/\1/p" "$progress")
 		on "$n" bash -ec "$(printed control-plane 'set image')"
 	done
-	eventually grep "All members run cairn" "$progress" || fail "$(cat "$progress")"
+	eventually quietly grep "All members run cairn" "$progress" || fail "$(cat "$progress")"
 	wait $guide
 	rm "$writing"
 	wait
 	test -s "$written"
-	for n in 1 2 3; do eventually kubectl get --raw /readyz --server "https://10.9.0.$n:6443"; done
+	for n in 1 2 3; do eventually quietly kubectl get --raw /readyz --server "https://10.9.0.$n:6443"; done
 	stored=$(kubectl get configmaps -o name | sort)
 	same "$(sort "$written" | comm -23 - <(echo "$stored"))" "" "the lost objects"
 }

@@ -6,13 +6,11 @@
 
 # first_answer calls the pod from its start on, and not only when the service has it.
 first_answer() {
-	local out address end=$((SECONDS + PATIENCE))
-	eventually kubectl wait --for 'jsonpath={.status.podIP}' pod/my-cairn-0
+	local out address
+	eventually quietly kubectl wait --for 'jsonpath={.status.podIP}' pod/my-cairn-0
 	address=$(address_of 0)
-	until out=$(anonymous "$address") && [[ $out == '{'* ]]; do
-		[ $SECONDS -lt $end ] || fail "no answer: $out"
-		sleep 0.05
-	done
+	answers() { out=$(anonymous "$address") && [[ $out == '{'* ]]; }
+	LONGEST_PAUSE=0.05 eventually answers || fail "no answer: $out"
 	contains "$out" "user name is empty" "the first answer to a put without a user"
 }
 
@@ -20,7 +18,7 @@ closed_without_hooks() {
 	install --no-hooks --wait=hookOnly
 	first_answer
 	rolled_out
-	eventually ctl put greeting hello
+	eventually quietly ctl put greeting hello
 }
 
 add_backups() {

@@ -12,7 +12,7 @@ install_previous() {
 
 begin_with_a_backup() {
 	install_previous disasterRecovery.enabled=true
-	eventually ctl put greeting hello
+	eventually quietly ctl put greeting hello
 	back_up
 	uninstall
 	install_previous "replicaCount=3,disasterRecovery.enabled=true,$(from_backup)"

@@ -12,13 +12,13 @@ begin() {
 lose_one() {
 	kubectl delete pvc data-my-cairn-0 --wait=false
 	kubectl delete pod my-cairn-0
-	eventually kubectl wait --for condition=Ready pod/my-cairn-0
+	eventually quietly kubectl wait --for condition=Ready pod/my-cairn-0
 	whole 3
 }
 
 lose_two() {
 	lose_from 1
-	eventually logs_say 1 "without a majority"
+	eventually quietly logs_say 1 "without a majority"
 	upgrade --set recoverFrom=my-cairn-0
 	whole 3
 }
@@ -36,7 +36,7 @@ lose_all() {
 	kubectl set env statefulset my-cairn "ETCD_FOUND_UNTIL=$(date -u +%FT%TZ)"
 	lose_from 0
 	for i in 0 1 2; do
-		eventually logs_say $i "permission has ended"
+		eventually quietly logs_say $i "permission has ended"
 		contains "$(anonymous "$(address_of $i)")" "permission has ended" "a put to pod $i"
 	done
 	same "$(kubectl get statefulset my-cairn -o jsonpath='{.status.availableReplicas}')" 0 "ready pods"

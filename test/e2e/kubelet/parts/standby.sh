@@ -31,9 +31,9 @@ found_late() {
 	kubectl create configmap options --from-literal STORE=/store \
 		--from-literal ETCDCTL_COMMAND_TIMEOUT=20s
 	install -f "$values" --no-hooks --wait=hookOnly
-	eventually logs_say 0 "permission has ended"
+	eventually quietly logs_say 0 "permission has ended"
 	upgrade_all "foundUntil=$(date -u -d 1hour +%FT%TZ)"
-	eventually ctl put greeting hello
+	eventually quietly ctl put greeting hello
 	whole 3
 }
 
@@ -48,11 +48,11 @@ follows() { contains "$(kubectl logs "my-cairn-$1" -c restore)" "following: revi
 # become_standby FROM TO replaces the release by a standby of its archive.
 become_standby() {
 	local i
-	eventually compgen -G "$store/$1/*/base/*/done"
+	eventually quietly compgen -G "$store/$1/*/base/*/done"
 	uninstall
 	install -f "$values" --wait=hookOnly \
 		--set "startFromArchive.url=\$(STORE)/$1,startFromArchive.follow=true,archive.url=/store/$2"
-	for i in 0 1 2; do eventually follows $i; done
+	for i in 0 1 2; do eventually quietly follows $i; done
 }
 
 promote() {
@@ -73,7 +73,7 @@ finish() {
 
 recover() {
 	lose_from 1
-	eventually logs_say 1 "without a majority"
+	eventually quietly logs_say 1 "without a majority"
 	upgrade --set recoverFrom=my-cairn-0
 	whole 3
 }

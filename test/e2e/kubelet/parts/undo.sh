@@ -31,14 +31,14 @@ spec:
       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 END
 	kubectl wait --for condition=complete job/once --timeout "${PATIENCE}s"
-	eventually has_started 1
+	eventually quietly has_started 1
 }
 
 bring_back() {
 	kubectl delete namespace shop --timeout "${PATIENCE}s"
 	store undo --namespace shop --yes --pause-controllers
-	eventually has_started 2
-	eventually kubectl exec bare -- true
+	eventually quietly has_started 2
+	eventually quietly kubectl exec bare -- true
 	kubectl wait --for condition=complete job/once --timeout 0
 	same "$(kubectl get pods -l job-name=once -o name)" "" "the new pods of the finished job"
 }

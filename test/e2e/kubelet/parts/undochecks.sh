@@ -39,7 +39,7 @@ restart_api() {
 	sed "s,^    - kube-apiserver\$,&$flags,; s,^spec:\$,&\n  terminationGracePeriodSeconds: 1," \
 		"$TMPDIR/apiserver.yaml" | on 1 tee $manifests/.next >/dev/null
 	on 1 mv $manifests/.next $manifests/kube-apiserver.yaml
-	eventually is_new "$before"
+	eventually quietly is_new "$before"
 	# The manager may have lost its Lease. A changed pod starts without the kubelet's back-off.
 	on 1 sed -i "/^    test: /d; s/^  labels:\$/&\n    test: after-${1:-all}/" $manifests/kube-controller-manager.yaml
 }
@@ -89,7 +89,7 @@ spec:
           command: [sh, -c, "test -e /data/file || echo $1 >/data/file; sleep 9999"]
           volumeMounts: [{name: data, mountPath: /data}]
 END
-	eventually db_reads "$1"
+	eventually quietly db_reads "$1"
 }
 db_reads() { same "$(kubectl -n db exec deployment/db -- cat /data/file)" "$1" "the file of db"; }
 db_volume() { kubectl -n db get pvc data -o jsonpath='{.spec.volumeName}'; }
@@ -117,7 +117,7 @@ finished_job() {
 	local at out
 	kubectl create job once --image $image --dry-run=client -o json -- true |
 		jq '.spec.ttlSecondsAfterFinished = 0' | kubectl create -f -
-	eventually gone job once
+	eventually quietly gone job once
 	at=$(store history /registry/jobs/live/once -w json | jq -s '.[0].revision')
 	out=$(store undo --namespace live --at "rev:$at" --yes --pause-controllers 2>&1)
 	contains "$out" "Left out: jobs/once: finished" "the undo"
@@ -128,8 +128,8 @@ finished_job() {
 make_mistakes() {
 	revision >"$TMPDIR/moment"
 	kubectl delete tenant/tenant namespace/aged namespace/db crd/things.example.com --timeout "${PATIENCE}s"
-	eventually gone namespace rented
-	eventually gone configmap owned
+	eventually quietly gone namespace rented
+	eventually quietly gone configmap owned
 	kubectl delete crd gadgets.example.com
 	define Gadget Namespaced v1
 	open_db new
@@ -166,7 +166,7 @@ volume_in_use() {
 	eval "$(grep -o 'kubectl patch .*' <<<"$out")"
 	store "${undo[@]}"
 	kubectl -n db delete pods --all
-	eventually db_reads old
+	eventually quietly db_reads old
 	# The controller of volumes may notice the change only at its next periodic check.
 	kubectl wait "persistentvolume/$volume" --for 'jsonpath={.status.phase}=Released' --timeout "${PATIENCE}s"
 	same "$(<"$LAB/n1/lib/volumes/$volume/file")" new "the file in the newer volume"
