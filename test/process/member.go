@@ -177,20 +177,13 @@ func (m *Member) Signal(s syscall.Signal) { require.NoError(m.T, m.Cmd.Process.S
 func (m *Member) Stop() {
 	m.T.Helper()
 	m.Signal(syscall.SIGTERM)
-	m.AwaitEnd()
-	if !m.Cmd.ProcessState.Success() {
-		m.T.Fatalf("member %s: %v after SIGTERM: %s", m.Name, m.Cmd.ProcessState, m.Out)
-	}
+	m.AwaitSuccess(m.T)
 }
 
 // AwaitEnd waits until the process has ended.
 func (m *Member) AwaitEnd() {
 	m.T.Helper()
-	select {
-	case <-m.Ended:
-	case <-time.After(testtime.Patience):
-		m.T.Fatalf("member %s does not end: %s", m.Name, m.Out)
-	}
+	m.awaitEnd(m.T)
 }
 
 // Refusal starts the process, which must end with an error, and returns its output.

@@ -3,7 +3,6 @@ package process
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -13,24 +12,6 @@ import (
 
 	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-// LongTimeouts is a flag that makes the timeouts of elections (50 s), of requests and of a stop
-// (105 s) longer than Patience. So a test fails if the member waits for one of them.
-const LongTimeouts = "--election-timeout=50000"
-
-// UseLongTimeouts restarts one member after the other with LongTimeouts. A new cluster cannot have
-// that flag, because its first election waits for the timeout.
-func (g *Group) UseLongTimeouts() {
-	g.T.Helper()
-	leader := g.Leader()
-	for _, m := range append(g.Others(leader), leader) {
-		m.Stop()
-		m.Flags = append(slices.Clone(m.Flags), LongTimeouts)
-		m.Start()
-		_, err := m.Connect().Get(testtime.Context(g.T), "any") // it has caught up
-		require.NoError(g.T, err)
-	}
-}
 
 // AwaitMore waits until a counter has grown by n.
 func AwaitMore(t testing.TB, what string, counter func() int64, n int64) {

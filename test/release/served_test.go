@@ -21,7 +21,6 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -123,9 +122,10 @@ func (s *survey) startGRPCProxy() (url string) {
 	cmd := exec.CommandContext(s.t.Context(), process.Binary, "grpc-proxy", "start",
 		"--endpoints", s.group.Members[0].URL(), "--listen-addr", addr,
 		"--advertise-client-url", addr)
-	cmd.Dir, cmd.SysProcAttr = s.t.TempDir(), child.DieWithParent()
-	require.NoError(s.t, cmd.Start())
-	s.t.Cleanup(func() { _ = cmd.Wait() })
+	cmd.Dir = s.t.TempDir()
+	var proxy process.Server
+	require.NoError(s.t, proxy.Run(cmd))
+	s.t.Cleanup(proxy.Kill)
 	c := connect(s.t, "http://"+addr)
 	must(c.Get(c.ctx, "key"))(s.t)
 	return c.url

@@ -183,3 +183,18 @@ func TestAutopilotGrowsFromASmallMember(t *testing.T) {
 		s.await("a larger member leads", func() bool { return s.Leader() != s.Members[0] })
 	})
 }
+
+func TestAVoterKeepsItsPlaceWhileAnyMemberReachesIt(t *testing.T) {
+	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
+		leader, sick, spare := s.Leader(), s.Followers()[0], s.Members[3]
+		s.logged(spare, "it is a spare")
+		s.Cut(func(a, b *virtual.Member) bool {
+			return (a == leader && b == sick) || (a == sick && b == leader)
+		})
+		time.Sleep(3 * virtual.ReplaceAfter)
+		require.NotContains(t, s.log(spare).String(), "starting local member")
+
+		sick.Isolate()
+		s.logged(spare, "ready to serve")
+	})
+}

@@ -395,3 +395,25 @@ func TestSerializableReadsNeedNoQuorum(t *testing.T) {
 		require.Error(t, err)
 	})
 }
+
+func TestASnapshotCostsNoWriteAndNoElection(t *testing.T) {
+	f := withOptions(func(c *config.Config) { c.SnapshotCatchupEntries = 50 })
+	tell(t, f, func(t *testing.T, s *story) {
+		leader, behind := s.Leader(), s.Followers()[0]
+		term := s.status(leader).RaftTerm
+		behind.Crash()
+		time.Sleep(6 * time.Second) // the leader gives the connections up
+
+		l := startLoad(t, workload.Config{OnlyNew: true})
+		for range 4 {
+			l.Add("", workload.Etcd(s.at(leader)))
+		}
+		l.GoesOn(1500)
+		s.start(behind)
+		s.logged(behind, "installed a snapshot")
+
+		s.finish(l)
+		require.Empty(t, l.Failed())
+		require.Equal(t, term, s.status(leader).RaftTerm)
+	})
+}

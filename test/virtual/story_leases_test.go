@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"github.com/cairn-kv/cairn/test/virtual"
 )
@@ -152,5 +153,28 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 			require.GreaterOrEqual(t, lived, ttl, "lease %d", i)
 			require.Less(t, lived, ttl*3/2+outage+2*time.Second, "lease %d", i)
 		}
+	})
+}
+
+// A service renews a short lease with etcd's client. Its callers must not lose it in a failover.
+func TestARegistrationOutlivesTheLeaderButNotItsService(t *testing.T) {
+	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
+		var services []*concurrency.Session
+		for i := range 6 { // their streams go to different members
+			services = append(services, s.session(s.at(s.Members...), 5))
+			s.put(fmt.Sprint("services/", i), "", clientv3.WithLease(services[i].Lease()))
+			time.Sleep(300 * time.Millisecond)
+		}
+		registry := s.follow(s.k, "services/")
+
+		s.Leader().Crash()
+		time.Sleep(8 * time.Second)
+		registry.told()
+
+		services[0].Orphan()
+		time.Sleep(2 * time.Second) // its last renewal is at most 2 s old
+		registry.told()
+		time.Sleep(4 * time.Second)
+		registry.told("DELETE services/0= was ")
 	})
 }

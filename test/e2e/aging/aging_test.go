@@ -58,6 +58,7 @@ func TestTheCensusStaysLevel(t *testing.T) {
 		finish := s.startRound(round)
 		for i := range samplesPerRound {
 			step := time.Duration(round*samplesPerRound + i + 1)
+			// real time: the pace of the samples
 			time.Sleep(time.Until(began.Add(step * retention / samplesPerRound)))
 			sample := s.sample()
 			sample.Age = time.Since(began)

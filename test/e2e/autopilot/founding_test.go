@@ -23,8 +23,7 @@ import (
 type site struct {
 	fleet
 	dir, address string
-	member       *exec.Cmd
-	out          *process.Output
+	member       *process.Server
 }
 
 func (s *site) cairn(args ...string) (string, error) {
@@ -45,16 +44,13 @@ func (s *site) does(args ...string) string {
 func (s *site) startEmpty() {
 	s.kill()
 	require.NoError(s.t, os.RemoveAll(filepath.Join(s.dir, "m1", "data")))
-	s.member = exec.Command(process.Binary, "--config-file", s.dir+"/m1/cairn.yaml")
-	s.out = &process.Output{}
-	s.member.Stderr = s.out
-	require.NoError(s.t, s.member.Start())
+	s.member = process.Background(s.t, process.Binary, "--config-file", s.dir+"/m1/cairn.yaml")
 }
 
 func (s *site) kill() {
 	if s.member != nil {
-		require.NoError(s.t, s.member.Process.Kill())
-		require.Error(s.t, s.member.Wait())
+		require.True(s.t, s.member.Running(), s.member.Printed())
+		s.member.Kill()
 	}
 }
 
@@ -69,7 +65,6 @@ func newSite(t *testing.T) *site {
 	_, err = fmt.Sscanf(regexp.MustCompile(`\d+$`).FindString(s.address), "%d", &port)
 	require.NoError(t, err)
 	s.edit(fmt.Sprintf(`https://[\d.]+:%d`, port+1), "https://"+process.FreeAddr(t))
-	t.Cleanup(s.kill)
 	return s
 }
 
@@ -86,12 +81,12 @@ func TestClusterInitEndsThePermissionToFound(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.startEmpty()
-	s.await("ready to serve", s.out.String) // as a script that waits before it runs init
+	s.member.Out.Await(t, "ready to serve") // as a script that waits before it runs init
 	s.does("cluster", "init", s.dir)
 	s.does("put", "k", "v")
 
 	s.startEmpty()
-	s.await("its permission has ended", s.out.String)
+	s.member.Out.Await(t, "its permission has ended")
 	out, err := s.cairn("cluster", "init", s.dir)
 	require.Error(t, err)
 	require.Contains(t, out, "cairn cluster init "+s.dir+" --anew")
@@ -106,7 +101,7 @@ func TestClusterInitGivesThePermissionAgain(t *testing.T) {
 	s := newSite(t)
 	s.edit(`found-until: .*`, "found-until: 2020-01-01T00:00:00Z")
 	s.startEmpty()
-	s.await("its permission has ended", s.out.String)
+	s.member.Out.Await(t, "its permission has ended")
 
 	config, err := tlsfiles.Files{CA: s.dir + "/m1/ca.crt", Cert: s.dir + "/m1/backup.crt",
 		Key: s.dir + "/m1/backup.key"}.Config()
@@ -126,16 +121,12 @@ func TestOnlyAnewOverrulesThatTheClusterExists(t *testing.T) {
 	s := newSite(t)
 	s.edit(`initial-cluster-state: new`, "initial-cluster-state: existing")
 	s.startEmpty()
-	order := exec.Command(process.Binary, "cluster", "init", s.dir)
-	require.NoError(t, order.Start())
-	defer func() { _, _ = order.Process.Kill(), order.Wait() }() // it would wait for 30 s
-	s.await("root permits the founding", s.out.String)
-	require.Never(t, func() bool {
-		_, err := os.Stat(s.dir + "/m1/data/member")
-		return err == nil
-	}, 5*time.Second, 100*time.Millisecond, "a joiner listens for 3 s before it founds")
+	order := process.Background(t, process.Binary, "cluster", "init", s.dir)
+	s.member.Out.Await(t, "root permits the founding")
+	time.Sleep(5 * time.Second) // real time: a joiner listens for 3 s, and would found then
+	require.NoDirExists(t, s.dir+"/m1/data/member")
 	// Otherwise the first command could turn authentication on during a call of the second.
-	_, _ = order.Process.Kill(), order.Wait()
+	order.Kill()
 	require.Contains(t, s.does("cluster", "init", s.dir, "--anew"), "Authentication is on")
 }
 

@@ -5,7 +5,6 @@ package cluster
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"testing"
 
@@ -13,7 +12,6 @@ import (
 
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
-	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const standbyFile = `name: %s
@@ -45,14 +43,10 @@ func TestStandbysWithAutopilotNeedOnlyAMajority(t *testing.T) {
 		return slices.Concat([]string{"restore", "--follow", "--if-empty",
 			"--config-file", m.Dir + ".yaml"}, a.flags)
 	}
-	var standbys [3]*exec.Cmd
+	var standbys [3]*process.Server
 	launch := func(i int) *process.Output {
-		out := &process.Output{}
-		standbys[i] = exec.CommandContext(testtime.Context(t), process.Binary,
-			command(g.Members[i])...)
-		standbys[i].Stderr = out
-		require.NoError(t, standbys[i].Start())
-		return out
+		standbys[i] = process.Background(t, process.Binary, command(g.Members[i])...)
+		return standbys[i].Out
 	}
 	var outputs []*process.Output
 	for i, m := range g.Members {
@@ -63,17 +57,17 @@ func TestStandbysWithAutopilotNeedOnlyAMajority(t *testing.T) {
 	for _, out := range outputs {
 		out.Await(t, "following: revision")
 	}
-	for _, cmd := range standbys[1:] {
-		require.NoError(t, cmd.Process.Kill())
-		require.Error(t, cmd.Wait())
+	for _, standby := range standbys[1:] {
+		require.True(t, standby.Running(), standby.Printed())
+		standby.Kill()
 	}
 	launch(1).Await(t, "following: revision")
 
 	old.Stop()
 	a.run("archive", "promote", "--force")
 	flags := []string{"--autopilot", "--initial-cluster", g.Initial()}
-	for _, cmd := range standbys[:2] {
-		require.NoError(t, cmd.Wait(), "%s", cmd.Stderr)
+	for _, standby := range standbys[:2] {
+		standby.AwaitSuccess(t)
 	}
 	g.Members[0].Launch(flags...)
 	g.Members[1].Start(flags...)

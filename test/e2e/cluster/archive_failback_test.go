@@ -5,7 +5,6 @@ package cluster
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -54,22 +53,19 @@ func (r region) launch(members ...*process.Member) {
 // standBy makes standbys of machines, one after the other. takeOver promotes and starts them.
 func (r region) standBy(members ...*process.Member) (takeOver func()) {
 	t := r.archive.t
-	var standbys []*exec.Cmd
+	var standbys []*process.Server
 	for _, m := range members {
 		r.empty(m)
-		out := &process.Output{}
-		cmd := exec.CommandContext(testtime.Context(t), process.Binary, r.restore(m)...)
-		cmd.Stdout, cmd.Stderr = out, out
-		require.NoError(t, cmd.Start())
-		out.Await(t, "following: revision")
-		standbys = append(standbys, cmd)
+		standby := process.Background(t, process.Binary, r.restore(m)...)
+		standby.Out.Await(t, "following: revision")
+		standbys = append(standbys, standby)
 	}
 	return func() {
 		for range 2 {
 			r.archive.run("archive", "promote", "--force")
 		}
-		for i, cmd := range standbys {
-			require.NoError(t, cmd.Wait(), "%s", cmd.Stderr)
+		for i, standby := range standbys {
+			standby.AwaitSuccess(t)
 			require.Contains(t, run(t, r.restore(members[i])...), "has data already")
 		}
 		r.launch(members...)

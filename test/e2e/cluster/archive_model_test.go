@@ -136,7 +136,7 @@ func (o *operator) ship(s *site) {
 
 // nextMillisecond returns a time between all earlier moments, which are rounded up, and later ones.
 func nextMillisecond() time.Time {
-	time.Sleep(time.Millisecond)
+	time.Sleep(time.Millisecond) // real time: a longer pause does no harm
 	return time.Now()
 }
 

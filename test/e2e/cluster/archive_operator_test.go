@@ -73,7 +73,7 @@ func (o *operator) rehearse() {
 	o.found(s, o.prod.past)
 	o.forked = true
 	if o.IntN(3) == 0 {
-		time.Sleep(notice)
+		time.Sleep(notice) // real time: how long the rehearsal runs
 	}
 	s.Stop()
 	testtime.Until(o.t, "production to respond", func() bool { return o.timeline(o.prod).IsTip() })
@@ -146,7 +146,7 @@ func (o *operator) loseStore() {
 	killed := o.IntN(2) == 0
 	if killed {
 		s.Kill()
-		time.Sleep(time.Second) // the precision of times
+		time.Sleep(time.Second) // real time: the precision of times
 	} else {
 		s.Stop()
 	}

@@ -184,9 +184,16 @@ func TestArchiveStatusShowsHolesAgeAndKeys(t *testing.T) {
 func TestArchiveDoctorComparesTheMembers(t *testing.T) {
 	t.Parallel()
 	a, other := newArchive(t, t.TempDir()), newArchive(t, t.TempDir())
-	g := process.NewGroup(t, 3, a.memberFlags("--archive-every=20ms")...)
-	g.UseLongTimeouts()
-	m := g.Followers()[0]
+	flags := a.memberFlags("--archive-every=20ms")
+	g := process.NewGroup(t, 1, flags...)
+
+	// A learner never leads, so it cannot write to its wrong archive.
+	m := process.NewMember(t, "b", flags...)
+	_, err := g.Connect().MemberAddAsLearner(testtime.Context(t), []string{m.PeerURL()})
+	require.NoError(t, err)
+	m.Start("--initial-cluster-state", "existing", "--initial-cluster", g.Initial(m))
+	a.await(1, 1)
+
 	for flag, finding := range map[string]string{
 		"--archive=" + other.URL:          "has no timeline of this cluster",
 		"--archive-key-file=" + other.key: "has other keys for the archive",

@@ -62,6 +62,7 @@ func (l *ledger) write(ctx context.Context, c *clientv3.Client, random *rand.Ran
 		w := ledgerWrite{fmt.Sprint(key), fmt.Sprint((key + 1 + random.IntN(199)) % 200),
 			time.Now()}
 		for range pace.C {
+			// real time: an attempt that times out is repeated
 			attempt, cancel := context.WithTimeout(ctx, time.Second)
 			_, err := c.Txn(attempt).If(clientv3.Compare(clientv3.Version("count"), "=", n)).Then(
 				clientv3.OpPut("count", ""), clientv3.OpPut(w.put, fmt.Sprint(n)),

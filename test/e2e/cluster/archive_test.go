@@ -157,19 +157,17 @@ func TestArchiveStandbysAgreeAfterPromote(t *testing.T) {
 	a := newArchive(t, t.TempDir())
 	old := process.StartSingle(t, a.memberFlags()...)
 	c, g := old.Connect(), unstarted(t)
-	var standbys []*exec.Cmd
+	var standbys []*process.Server
 	for _, m := range g.Members {
 		a.await(mustPut(t, c, m.Name, "v"), 1)
-		file, out := m.Dir+".yaml", &process.Output{}
+		file := m.Dir + ".yaml"
 		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "name: %s\ndata-dir: %s\n"+
 			"initial-advertise-peer-urls: %s\ninitial-cluster: %s\narchive: %s\n"+
 			"archive-key-file: %s\n", m.Name, m.Dir, m.PeerURL(), g.Initial(), a.URL, a.key), 0o600))
-		cmd := exec.CommandContext(testtime.Context(t), process.Binary,
+		standby := process.Background(t, process.Binary,
 			"restore", "--follow", "--if-empty", "--config-file", file)
-		cmd.Stderr = out
-		require.NoError(t, cmd.Start())
-		out.Await(t, "following: revision")
-		standbys = append(standbys, cmd)
+		standby.Out.Await(t, "following: revision")
+		standbys = append(standbys, standby)
 	}
 	last := mustPut(t, c, "last", "v")
 	a.await(last, 1)
@@ -177,15 +175,15 @@ func TestArchiveStandbysAgreeAfterPromote(t *testing.T) {
 	require.Contains(t, refused(t, "archive", "promote", "--config-file", file), "--force")
 	require.Contains(t, a.run("archive", "promote", "--force"), "Ended at revision 5")
 	mustPut(t, c, "too late", "v")
-	for _, cmd := range standbys {
-		require.NoError(t, cmd.Wait(), "%s", cmd.Stderr)
+	for _, standby := range standbys {
+		standby.AwaitSuccess(t)
 	}
 	g.Start()
 	g.Agree()
 	r, err := g.Connect().Get(testtime.Context(t), "", clientv3.WithPrefix())
 	require.NoError(t, err)
 	require.Equal(t, []int64{4, last + 1e9}, []int64{r.Count, r.Header.Revision})
-	require.Contains(t, run(t, standbys[0].Args[1:]...), "has data already")
+	require.Contains(t, run(t, standbys[0].Cmd.Args[1:]...), "has data already")
 	awaitFinding(t, old, "a standby was promoted")
 
 	backup := filepath.Join(t.TempDir(), "backup.db")

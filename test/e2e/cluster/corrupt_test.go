@@ -44,6 +44,7 @@ func TestCorruptMemberIsNamedAndHeals(t *testing.T) {
 	require.NoError(t, err)
 	bc := g.Connect(bad)
 	testtime.Until(t, "the refusal of reads", func() bool {
+		// real time: an attempt that times out is repeated
 		_, err := bc.Get(process.Within(t, time.Second), "k77", clientv3.WithSerializable())
 		return err != nil && bytes.Contains([]byte(err.Error()), []byte("corrupt cluster"))
 	})

@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os/exec"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,7 +18,6 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -39,18 +36,14 @@ func startProxy(t *testing.T, command string, members []*process.Member, flags .
 	if command == "grpc-proxy" {
 		args = append(args, "--advertise-client-url", addr)
 	}
-	cmd, out := exec.Command(process.Binary, args...), &process.Output{}
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, child.DieWithParent()
-	require.NoError(t, cmd.Start())
+	proxy := process.Background(t, process.Binary, args...)
 	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM)
-		if err := cmd.Wait(); err != nil {
-			t.Errorf("cairn %s: %v: %s", command, err, out)
-		}
+		proxy.End()
+		proxy.AwaitSuccess(t)
 	})
 	testtime.Until(t, "the proxy", func() bool {
-		return strings.Contains(out.String(), "ready to proxy") ||
-			strings.Contains(out.String(), "started gRPC proxy")
+		return strings.Contains(proxy.Printed(), "ready to proxy") ||
+			strings.Contains(proxy.Printed(), "started gRPC proxy")
 	})
 	return addr
 }

@@ -138,7 +138,7 @@ func (s *site) undoMistakes(sources []pastSource) {
 		require.Contains(s.t, s.shell(line), "Done: ")
 		s.Await(object, s.shopRuns)
 	}
-	time.Sleep(time.Minute)
+	time.Sleep(time.Minute) // real time: the controllers get a chance to do harm
 	got := s.inventory()
 	for name := range want {
 		assert.Equal(s.t, want[name], got[name], name)

@@ -218,7 +218,7 @@ func TestDeletedNamespacesComeBack(t *testing.T) {
 	s.must(http.MethodDelete, in("default", "widgets")+"/owner", "")
 	s.Await("the collector",
 		func() bool { return s.isGone(in("default", "configmaps") + "/owned") })
-	time.Sleep(time.Minute)
+	time.Sleep(time.Minute) // real time: the controllers get a chance to do harm
 	for ns, objects := range want {
 		require.Equal(t, objects, s.objects(ns))
 		require.True(t, s.isGone(bindings+"/"+ns) && s.isGone(in("default", "secrets")+"/"+ns))

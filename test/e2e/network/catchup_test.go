@@ -35,8 +35,7 @@ const (
 	perTxn       = 64
 )
 
-// A follower that is far behind gets a snapshot, also a second time. No put fails meanwhile, and
-// the leader stays.
+// A follower that is far behind gets a snapshot, also a second time. No put fails meanwhile.
 func TestCatchUpBySnapshot(t *testing.T) {
 	s, lead, behind := manyKeysBehind(t)
 	put := func(n int) {
@@ -59,7 +58,7 @@ func TestCatchUpBySnapshot(t *testing.T) {
 	behind.Kill()
 	put(1600)
 	catchUp()
-	require.Equal(t, lead, s.Leader())
+	s.keptLeader(lead)
 	s.end()
 }
 
@@ -246,7 +245,7 @@ func (s *scene) rate(through *process.Member, during func()) (took []time.Durati
 		var wg sync.WaitGroup
 		defer wg.Wait()
 		for due := time.Now(); ; due = due.Add(every) {
-			time.Sleep(time.Until(due))
+			time.Sleep(time.Until(due)) // real time: the pace of the load
 			select {
 			case <-stop:
 				return

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -82,14 +80,14 @@ func TestFollowerIsStopped(t *testing.T) {
 	stopped := s.Others(lead)[0]
 	from := s.now()
 	s.stop(stopped)
-	time.Sleep(3 * electionTimeout) // the length of the fault
+	time.Sleep(3 * electionTimeout) // real time: the length of the fault
 	s.load.goesOn(s.Others(stopped)...)
 	stopped.Signal(syscall.SIGCONT)
 	measured(t, "follower stopped and going on: writes through it", reconnect, s.resumed(stopped))
 	s.load.goesOn()
 	measured(t, "follower stopped: longest gap in the others' writes", 500*time.Millisecond,
 		s.load.gap(from, s.Others(stopped)...))
-	require.Equal(t, lead, s.Leader(), "the leader has changed")
+	s.keptLeader(lead)
 	s.end()
 }
 

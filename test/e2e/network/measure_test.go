@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 // figures has the measured times of this run, for the table at its end.
@@ -42,6 +44,14 @@ func measured(t testing.TB, what string, bound time.Duration, took ...time.Durat
 	}
 }
 
+// keptLeader checks the leader only with -strict: a busy machine can cause an election.
+func (s *scene) keptLeader(lead *process.Member) {
+	s.t.Helper()
+	if *strict {
+		require.Equal(s.t, lead.Name, s.Leader().Name, "the leader has changed")
+	}
+}
+
 // percentile returns the time that the given share of the times does not exceed.
 func percentile(took []time.Duration, share float64) time.Duration {
 	if len(took) == 0 {
@@ -57,6 +67,7 @@ func longestSync(t testing.TB, d time.Duration) (longest time.Duration) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "sync"))
 	require.NoError(t, err)
 	defer f.Close()
+	// real time: only -strict measures this
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		began := time.Now()
 		_, err := f.WriteAt(make([]byte, 4096), 0)

@@ -186,6 +186,7 @@ func (s *scene) gaveUp(m *process.Member) time.Duration {
 	s.t.Helper()
 	began := time.Now()
 	testtime.Until(s.t, m.Name+" to give up the lead", func() bool {
+		// real time: an attempt that times out is repeated
 		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 		st, err := s.inside[m].Status(ctx, m.URL())
 		cancel()

@@ -42,7 +42,7 @@ func TestNoMoreElectionsUnderLoad(t *testing.T) {
 			stops = append(stops, s.slow(s.Members[i%3], 100*time.Millisecond,
 				time.Millisecond))
 		}
-		time.Sleep(turn) // the length of the fault
+		time.Sleep(turn) // real time: the length of the fault
 		for _, stop := range stops {
 			stop()
 		}

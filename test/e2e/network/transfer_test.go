@@ -74,7 +74,7 @@ func (s *scene) awaitSnapshot(m *process.Member) {
 
 func transferSpeed(t testing.TB, kind string) {
 	s, lead, behind := farBehind(t, *transferMB, 1000)
-	time.Sleep(2 * time.Second) // let background work end
+	time.Sleep(2 * time.Second) // real time: a benchmark lets background work end
 	join := func() {
 		began := time.Now()
 		behind.Launch()
@@ -89,6 +89,7 @@ func transferSpeed(t testing.TB, kind string) {
 	if kind == "idle" {
 		join()
 	} else {
+		// real time: the length of a measurement
 		before := s.rate(lead, func() { time.Sleep(3 * time.Second) })
 		measured(t, "transfer: p99 of puts before", 0, percentile(before, .99))
 		measured(t, "transfer: p99 of puts meanwhile", 0, percentile(s.rate(lead, join), .99))

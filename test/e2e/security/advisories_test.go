@@ -4,7 +4,6 @@ package security
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -107,7 +106,7 @@ func TestAdvisories(t *testing.T) {
 				}
 			}
 			for _, c := range conns {
-				require.Error(t, closedWithin(c, testtime.Patience), c.RemoteAddr())
+				require.Error(t, awaitClose(c), c.RemoteAddr())
 				_ = c.Close()
 			}
 			w.healthy(t, w.Members[1])
@@ -160,6 +159,7 @@ func TestAdvisories(t *testing.T) {
 			require.NoError(t, err)
 			c := pb.NewAuthClient(w.conn(t, w.Members[2], w.nobody))
 			began, tries := time.Now(), 0
+			// real time: a slow machine makes fewer attempts
 			for ctx := testtime.Context(t); time.Since(began) < 2*time.Second; {
 				_, err := c.Authenticate(ctx, &pb.AuthenticateRequest{Name: "short",
 					Password: fmt.Sprint(tries)})
@@ -256,24 +256,10 @@ func TestCVE_2020_15106(t *testing.T) {
 		// the rest of the file consists of zeros, which need not be written
 		require.NoError(t, os.Truncate(files[0], int64(len(whole))))
 		m.Launch()
-		ended := make(chan struct{})
-		go func() { // waits until the member serves or has ended
-			defer close(ended)
-			ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
-			defer cancel()
-			for ctx.Err() == nil {
-				if r, err := http.Get(m.URL() + "/health"); err == nil {
-					_ = r.Body.Close()
-					return
-				}
-				select {
-				case <-m.Ended:
-					return
-				case <-time.After(20 * time.Millisecond):
-				}
-			}
-		}()
-		<-ended
+		testtime.Until(t, "the member to serve or to end", func() bool {
+			_, _, err := m.Page("/health", testtime.Patience)
+			return err == nil || !m.Running()
+		})
 		m.Kill()
 		out := m.Out.String()
 		require.NotContains(t, out, "goroutine ", "at %d", at)
@@ -362,8 +348,7 @@ func TestWarningsForOperators(t *testing.T) {
 		// The member logs one rejection a second, so another client's can hide some of ours.
 		var lines []string
 		logged := func(line string) bool { return strings.Contains(m.Out.String(), line) }
-		for ctx := testtime.Context(t); !slices.ContainsFunc(lines, logged); {
-			require.NoError(t, ctx.Err(), "%s: %s", kind, m.Out)
+		testtime.Until(t, "the log of a rejected "+kind, func() bool {
 			c, err := net.Dial("tcp", addr)
 			require.NoError(t, err)
 			t.Cleanup(func() { _ = c.Close() })
@@ -372,7 +357,7 @@ func TestWarningsForOperators(t *testing.T) {
 			lines = append(lines, fmt.Sprintf(
 				`rejected connection on %s endpoint","remote-addr":"%s","error":"%s"`,
 				kind, c.LocalAddr(), "tls: first record does not look like a TLS handshake"))
-			time.Sleep(100 * time.Millisecond)
-		}
+			return slices.ContainsFunc(lines, logged)
+		})
 	}
 }

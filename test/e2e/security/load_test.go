@@ -11,7 +11,6 @@ import (
 	"io"
 	"net"
 	"testing"
-	"time"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
@@ -19,13 +18,11 @@ import (
 	"google.golang.org/grpc/encoding/gzip"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// closedWithin waits until the server closes the connection.
-func closedWithin(c net.Conn, d time.Duration) error {
-	_ = c.SetReadDeadline(time.Now().Add(d))
+// awaitClose waits until the server closes the connection.
+func awaitClose(c net.Conn) error {
+	_ = c.SetReadDeadline(deadline())
 	_, err := io.Copy(io.Discard, c)
 	if ne, ok := errors.AsType[net.Error](err); ok && ne.Timeout() {
 		return nil
@@ -50,7 +47,7 @@ func loadAttempts() (out []attempt) {
 				if begin != nil {
 					c = begin(w, t, c)
 				}
-				return unless(closedWithin(c, testtime.Patience), "a connection that is kept")
+				return unless(awaitClose(c), "a connection that is kept")
 			}})
 	}
 	for _, d := range doors() {

@@ -59,6 +59,7 @@ func TestAttacksOnPlaces(t *testing.T) {
 			defer c.Close()
 			_, _ = io.WriteString(c, request)
 			if name == "idle" {
+				// real time: the response does not matter
 				_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
 				_, _ = bufio.NewReader(c).ReadByte()
 			}
@@ -98,7 +99,7 @@ func TestAttacksOnLogins(t *testing.T) {
 				case tried <- struct{}{}:
 				default:
 				}
-				time.Sleep(10 * time.Millisecond) // leave some processor to the test
+				time.Sleep(10 * time.Millisecond) // real time: the pace of the load
 			}
 		}()
 	}

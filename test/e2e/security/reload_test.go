@@ -108,10 +108,7 @@ func TestEverythingIsRenewed(t *testing.T) {
 	}
 	more := func(n int64) {
 		t.Helper()
-		from := calls.Load()
-		testtime.Until(t, "more writes", func() bool {
-			return calls.Load() >= from+n
-		})
+		process.AwaitMore(t, "writes", calls.Load, n)
 		c := connect() // new clients can connect at every step
 		defer c.Close()
 		_, err := c.Get(testtime.Context(t), "k/0")
@@ -167,6 +164,7 @@ func TestEverythingIsRenewed(t *testing.T) {
 	c := connect()
 	defer c.Close()
 	testtime.UntilNoError(t, "a write", func() error {
+		// real time: an attempt that times out is repeated
 		_, err := c.Put(process.Within(t, time.Second), "k", "v")
 		return err
 	})

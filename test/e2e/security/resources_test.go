@@ -513,6 +513,7 @@ func raids() []raid {
 				defer c.Close()
 				_, _ = fmt.Fprintf(c, "GET /v3/watch HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"+
 					"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n", p.Client)
+				// real time: the write need not succeed
 				_ = c.SetWriteDeadline(time.Now().Add(5 * time.Second))
 				// the frame claims to have 4,000,000 bytes
 				_, _ = c.Write(append([]byte{0x81, 0xff, 0, 0, 0, 0, 0, 0x3d, 0x09, 0, 0, 0, 0, 0},
@@ -529,7 +530,7 @@ func raids() []raid {
 				defer c.Close()
 				_, _ = fmt.Fprintf(c, "GET /version HTTP/1.1\r\nHost: %s\r\nX: ", p.Client)
 				_, _ = c.Write(bytes.Repeat([]byte("x"), 900_000))
-				if closedWithin(c, testtime.Patience) == nil {
+				if awaitClose(c) == nil {
 					return errors.New("the connection is still open")
 				}
 				return nil
@@ -554,7 +555,7 @@ func raids() []raid {
 				defer c.Close()
 				_, _ = fmt.Fprintf(c, "PUT /v2/keys/x HTTP/1.1\r\nHost: %s\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 10000000\r\n\r\n", p.Client)
 				_, _ = c.Write(make([]byte, 9_000_000))
-				if closedWithin(c, testtime.Patience) == nil {
+				if awaitClose(c) == nil {
 					return errors.New("the connection is still open")
 				}
 				return nil

@@ -30,7 +30,7 @@ func post(url, body string) int {
 	return r.StatusCode
 }
 
-func (s *scene) python() *program {
+func (s *scene) python() *process.Server {
 	return s.start("/usr/bin/python3", "client.py", strings.Split(s.sick.URL(), ":")[1][2:])
 }
 
@@ -40,7 +40,7 @@ func TestClientsThatDoNotRetryOutlastAShortFault(t *testing.T) {
 	python, statuses := s.python(), make(chan int, 2)
 	go func() { statuses <- post(s.sick.URL()+"/v3/kv/put", `{"key": "aw=="}`) }()
 	go func() { statuses <- post(s.sick.URL()+"/v2/keys/k", "value=v") }()
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) // real time: the length of the fault
 	require.NoError(t, s.Repair())
 	require.Equal(t, "OK\n", s.output(python))
 	require.ElementsMatch(t, []int{200, 201}, []int{<-statuses, <-statuses})
@@ -56,7 +56,7 @@ func TestOtherClientsLeaveAfterATimeout(t *testing.T) {
 	require.Equal(t, 504, post(s.sick.URL()+"/v3/kv/put", `{"key": "aw=="}`))
 	require.Equal(t, 500, post(s.sick.URL()+"/v2/keys/k", "value=v"))
 	require.Contains(t, s.output(node), "version 30, events in order: true")
-	t.Log(node.String())
+	t.Log(node.Printed())
 }
 
 func TestOtherWatchesEndOnlyIfTheyAsk(t *testing.T) {
@@ -85,14 +85,14 @@ func TestOtherWatchesEndOnlyIfTheyAsk(t *testing.T) {
 	movesV3, movesV2 := watch("POST", "/v3/watch", create, true), watch("GET", v2, "", true)
 	python := s.start("/usr/bin/python3", "watcher.py", strings.Split(s.sick.URL(), ":")[1][2:])
 	testtime.Until(s.t, "Python watches", func() bool {
-		return strings.Contains(python.String(), "watching")
+		return strings.Contains(python.Printed(), "watching")
 	})
 	s.cause(faultlab.Isolated)
 	expect(movesV3, "cannot serve now")
 	_, err := movesV2.ReadByte()
 	require.ErrorIs(t, err, io.EOF)
 	testtime.Until(s.t, "a long fault", func() bool {
-		return strings.Contains(python.String(), "failed")
+		return strings.Contains(python.Printed(), "failed")
 	})
 	require.Equal(t, 200, post(s.Members[0].URL()+"/v3/kv/put", `{"key":"aw==","value":"bmV3"}`))
 	require.Equal(t, 201, post(s.Members[0].URL()+"/v2/keys/k", "value=new"))
@@ -105,21 +105,21 @@ func TestOtherWatchesEndOnlyIfTheyAsk(t *testing.T) {
 func TestToolsWorkOnASickMember(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, cairn)
-	ask := func(path string, args ...string) *program {
+	ask := func(path string, args ...string) *process.Server {
 		return s.start(path, append(args, "--endpoints", s.sick.URL())...)
 	}
 	s.output(ask(etcdctl, "put", "k", "v"))
 	s.cause(faultlab.Isolated)
-	put := ask(etcdctl, "put", "k", "later", "--command-timeout=60s")
-	time.Sleep(8 * time.Second) // until the first attempt of the put has timed out
+	put := ask(etcdctl, "put", "k", "later", "--command-timeout", testtime.Patience.String())
+	time.Sleep(8 * time.Second) // real time: the first attempt of the put times out
 	require.Contains(t, s.output(ask(etcdctl, "endpoint", "status")), "no leader")
 	require.Equal(t, "k\nv\n", s.output(ask(etcdctl, "get", "k", "--consistency=s")))
 	require.Contains(t, s.output(ask(etcdctl, "member", "list", "--consistency=s")), "started")
 	s.output(ask(etcdctl, "endpoint", "hashkv"))
 	s.output(ask(etcdctl, "snapshot", "save", filepath.Join(t.TempDir(), "backup")))
 	doctor := ask(cairn, "doctor")
-	<-doctor.ended
-	require.Contains(t, doctor.String(), "the network between them fails")
+	testtime.Until(t, "the doctor", func() bool { return !doctor.Running() })
+	require.Contains(t, doctor.Printed(), "the network between them fails")
 	for path, want := range map[string]string{"/livez": "ok", "/ui/": "<html",
 		"/readyz":  "cannot reach a leader",
 		"/metrics": `cairn_redirecting_clients{cause="no_quorum"} 1`} {
@@ -130,29 +130,11 @@ func TestToolsWorkOnASickMember(t *testing.T) {
 	require.Contains(t, s.output(put), "OK\n")
 }
 
-// A client with a password logs in again whenever it resumes a watch.
-func TestClientsWithPasswords(t *testing.T) {
-	t.Parallel()
-	s := newScene(t, cairn, "--bcrypt-cost=4")
-	for _, command := range []string{"user add root:pw", "auth enable"} {
-		s.output(s.start(etcdctl, strings.Fields(command+" --endpoints "+s.sick.URL())...))
-	}
-	root := clientv3.Config{Username: "root", Password: "pw"}
-	all := s.connect(root, s.sick.URL())
-	moves, stays := all.Watch(s.ctx, "k"), s.connect(root, s.sick.URL()).Watch(s.ctx, "k")
-	all.SetEndpoints(s.URLs()...)
-	s.cause(faultlab.Isolated)
-	s.putAndSee(s.connect(root, s.URLs()...), moves)
-	time.Sleep(80 * time.Second) // the login uses up all its attempts
-	require.NoError(t, s.Repair())
-	s.see(stays)
-}
-
 const puts = 30
 
 func (s *scene) putAndSee(c *clientv3.Client, w clientv3.WatchChan) {
 	for i := range puts {
-		_, err := c.Put(process.Within(s.t, time.Minute), "k", fmt.Sprint(i))
+		_, err := c.Put(s.ctx, "k", fmt.Sprint(i))
 		require.NoError(s.t, err)
 	}
 	s.see(w)

@@ -56,11 +56,12 @@ var calls = map[string]any{
 // errorsWithoutLeader makes each call once on an isolated member.
 func errorsWithoutLeader(s *scene) map[string]error {
 	s.cause(faultlab.Isolated)
-	time.Sleep(5 * time.Second) // until the member has given up its connections
+	time.Sleep(5 * time.Second) // real time: the member gives up its connections
 	conn, err := grpc.NewClient(strings.TrimPrefix(s.sick.URL(), "http://"),
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(s.t, err)
 	defer func() { _ = conn.Close() }()
+	// real time: some calls never end without a leader
 	ctx, errs := process.Within(s.t, 20*time.Second), map[string]error{}
 	var mu sync.Mutex
 	var all sync.WaitGroup

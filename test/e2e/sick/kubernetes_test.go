@@ -66,11 +66,11 @@ func TestKubernetesBesideAnIsolatedFollower(t *testing.T) {
 				t.Logf("write %d: %v", i, err)
 				failed.Add(1)
 			}
-			if time.Since(began) > time.Second {
+			if time.Since(began) > time.Second { // real time: the count is only printed
 				slow.Add(1)
 			}
 		})
-		time.Sleep(time.Second / 4)
+		time.Sleep(time.Second / 4) // real time: the pace of the load
 	}
 	writes.Wait()
 	t.Logf("of 240 writes, %d have failed, and %d took more than 1 s", failed.Load(), slow.Load())

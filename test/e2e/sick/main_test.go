@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -70,37 +69,22 @@ func (s *scene) connect(cfg clientv3.Config, urls ...string) *clientv3.Client {
 	return c
 }
 
-// program runs beside the cluster.
-type program struct {
-	process.Output
-	ended chan struct{}
-	err   error
-}
-
-func (s *scene) start(path string, args ...string) *program {
-	p := &program{ended: make(chan struct{})}
-	cmd := exec.CommandContext(s.ctx, path, args...)
-	cmd.Stdout, cmd.Stderr = p, p
-	cmd.Env = []string{"NODE_PATH=" + os.Getenv("NODE_PATH")}
-	require.NoError(s.t, cmd.Start())
-	go func() {
-		p.err = cmd.Wait()
-		close(p.ended)
-	}()
+// start runs a program beside the cluster.
+func (s *scene) start(path string, args ...string) *process.Server {
+	p := &process.Server{Env: []string{"NODE_PATH=" + os.Getenv("NODE_PATH")}}
+	require.NoError(s.t, p.Exec(append([]string{path}, args...)...))
 	s.t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		if <-p.ended; s.t.Failed() {
-			out := p.String()
-			s.t.Logf("%s:\n%s", path, out[max(0, len(out)-2000):])
+		p.Kill()
+		if s.t.Failed() {
+			s.t.Logf("%s:\n%s", path, p.LogTail())
 		}
 	})
 	return p
 }
 
 // output waits until the program has succeeded.
-func (s *scene) output(p *program) string {
+func (s *scene) output(p *process.Server) string {
 	s.t.Helper()
-	<-p.ended
-	require.NoError(s.t, p.err)
-	return p.String()
+	p.AwaitSuccess(s.t)
+	return p.Printed()
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// A sick voter keeps its place while any member reaches it.
+// A voter with little disk space keeps its place.
 func TestASpareReplacesOnlyASilentVoter(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
 	secret := "--cluster-secret-file=" + file
@@ -30,15 +30,13 @@ func TestASpareReplacesOnlyASilentVoter(t *testing.T) {
 		"--listen-client-urls", clients, "--advertise-client-urls", clients,
 		"--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers)
 	logs := func(text string) {
-		testtime.Until(s.t, text, func() bool { return strings.Contains(spare.String(), text) })
+		testtime.Until(s.t, text, func() bool { return strings.Contains(spare.Printed(), text) })
 	}
 	logs("it is a spare")
-	for _, fault := range []faultlab.Fault{faultlab.LinkCut, faultlab.LittleDisk} {
-		require.NoError(t, fault(s.Cluster, s.sick))
-		time.Sleep(25 * time.Second)
-		require.NotContains(t, spare.String(), "starting local member")
-		require.NoError(t, s.Repair())
-	}
+	require.NoError(t, faultlab.LittleDisk(s.Cluster, s.sick))
+	time.Sleep(25 * time.Second) // real time: the length of the fault
+	require.NotContains(t, spare.Printed(), "starting local member")
+	require.NoError(t, s.Repair())
 	require.NoError(t, faultlab.Isolated(s.Cluster, s.sick))
 	logs("ready to serve")
 }

@@ -37,6 +37,7 @@ func TestConnectionsLeaveFilesToTheServer(t *testing.T) {
 		}
 	})
 	ask := func(c net.Conn, wait time.Duration) error {
+		// real time: only a connection that may have to wait gets a short limit
 		require.NoError(t, c.SetDeadline(time.Now().Add(wait)))
 		_, err := http.ReadResponse(bufio.NewReader(c), nil)
 		return err

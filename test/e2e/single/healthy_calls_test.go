@@ -46,7 +46,8 @@ func TestWatchersSurviveADeletionAndACompaction(t *testing.T) {
 // The searches would take minutes. They end with their callers, and with the member.
 func TestSearchEnds(t *testing.T) {
 	t.Parallel()
-	m := process.StartSingle(t, process.LongTimeouts)
+	// With this flag, a stop would wait for longer than a search may take.
+	m := process.StartSingle(t, "--election-timeout=50000")
 	c, ctx := m.Connect(), testtime.Context(t)
 	_, err := c.Put(ctx, "big", strings.Repeat("a", 1_500_000))
 	require.NoError(t, err)

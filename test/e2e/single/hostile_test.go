@@ -179,6 +179,7 @@ func TestHostileRequests(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, uint64(w)))
 			for range rounds * len(ms) / 8 {
 				m := pick(r, ms)
+				// real time: the call need not succeed
 				ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 				if r.IntN(8) == 0 {
 					ctx = metadata.AppendToOutgoingContext(ctx,

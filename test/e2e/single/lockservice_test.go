@@ -102,7 +102,7 @@ func (s *services) begin(ctx context.Context, c *clientv3.Client, method, prefix
 	select {
 	case err := <-done:
 		s.t.Fatalf("the call does not wait: %v", err)
-	case <-time.After(30 * time.Millisecond):
+	case <-time.After(30 * time.Millisecond): // real time: a slow machine can only miss a defect
 	}
 	return done
 }

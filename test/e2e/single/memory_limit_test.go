@@ -177,7 +177,7 @@ func (l load) callGRPC(ctx context.Context, m *process.Member, token string, bod
 		_ = st.SendMsg(body) // RecvMsg has the error
 	}
 	_ = st.CloseSend()
-	time.Sleep(slowStart)
+	time.Sleep(slowStart) // real time: the client is a slow reader
 	for sum, n := 0, 0; l.read == 0 || sum < l.read; sum += n {
 		if err := st.RecvMsg(&n); err == io.EOF && l.read == 0 {
 			break
@@ -217,7 +217,7 @@ func (l load) callHTTP(ctx context.Context, m *process.Member, token string, bod
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	time.Sleep(slowStart)
+	time.Sleep(slowStart) // real time: the client is a slow reader
 	text := bufio.NewReader(resp.Body)
 	if start, _ := text.Peek(8); resp.StatusCode >= 400 || string(start) == `{"error"` {
 		start, _ = text.Peek(300)
@@ -243,7 +243,7 @@ func (l load) callWebSocket(ctx context.Context, m *process.Member, token string
 	for range 1 + l.repeat {
 		_ = ws.WriteMessage(websocket.TextMessage, body) // the response has the error
 	}
-	time.Sleep(slowStart)
+	time.Sleep(slowStart) // real time: the client is a slow reader
 	for sum := 0; sum < max(1, l.read); {
 		_, frame, err := ws.NextReader()
 		if err != nil {

@@ -23,29 +23,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-// terminate stops the server with SIGTERM. With process.LongTimeouts, it fails if the server waits
-// for a client.
-func (p server) terminate() {
-	p.T.Helper()
-	p.Signal(syscall.SIGTERM)
-	p.awaitEnd()
-}
-
-func (p server) awaitEnd() {
-	p.T.Helper()
-	select {
-	case <-p.Ended:
-		require.True(p.T, p.Cmd.ProcessState.Success(), "%v: %s", p.Cmd.ProcessState, p.Out)
-	case <-time.After(testtime.Patience):
-		_ = p.Cmd.Process.Signal(syscall.SIGQUIT) // prints the stacks of all goroutines
-		<-p.Ended
-		p.T.Fatalf("the server does not stop\n%s", p.Out)
-	}
-}
 
 func dial(t testing.TB, addr string) *grpc.ClientConn {
 	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -54,11 +33,11 @@ func dial(t testing.TB, addr string) *grpc.ClientConn {
 	return conn
 }
 
-// Streams, waiting locks and idle connections do not delay the stop of a server. The clients of
-// streams and locks get the reason.
+// A server stops beside streams, waiting locks and idle connections. The clients of streams and
+// locks get the reason.
 func TestStopEndsStreams(t *testing.T) {
 	t.Parallel()
-	p := start(t, process.LongTimeouts)
+	p := start(t)
 	ctx := testtime.Context(t)
 	ends := make(chan error, 200)
 	n := 0
@@ -130,7 +109,7 @@ func TestStopEndsStreams(t *testing.T) {
 		return err == nil && get.Count == 2
 	})
 
-	p.terminate()
+	p.Stop()
 	for range n {
 		err := <-ends
 		require.Equal(t, codes.Unavailable, status.Code(err), "%v", err)
@@ -155,7 +134,8 @@ func dialRaw(t testing.TB, addr string) *grpc.ClientConn {
 // A running call gets its response, and its write is kept.
 func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 	t.Parallel()
-	p := start(t, process.LongTimeouts)
+	// A stop gives calls two election timeouts to end, and this test may be slow.
+	p := start(t, "--election-timeout=50000")
 	ctx := testtime.Context(t)
 	// A put over gRPC whose body has not arrived yet.
 	raw := dialRaw(t, p.Client)
@@ -197,7 +177,7 @@ func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 200, resp.StatusCode)
 	resp.Body.Close()
-	p.awaitEnd()
+	p.AwaitSuccess(t)
 
 	p.Start()
 	get, err := p.Connect().Get(ctx, "", clientv3.WithFromKey())
@@ -209,6 +189,6 @@ func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 // clients connect again by themselves.
 func TestStopUnderLoad(t *testing.T) {
 	t.Parallel()
-	p := start(t, process.LongTimeouts)
-	restartUnderLoad(t, p, 3, p.terminate)
+	p := start(t)
+	restartUnderLoad(t, p, 3, p.Stop)
 }

@@ -21,12 +21,12 @@ func TestLockWithEtcdctl(t *testing.T) {
 	g := process.NewGroup(t, 3)
 	c := g.Connect()
 	a := ctl(t, g, "lock", "res")
-	testtime.Until(t, fmt.Sprintf("A holds: %q", a.out), func() bool {
+	testtime.Until(t, "A holds", func() bool {
 		return strings.HasSuffix(a.out.String(), "\n\n")
 	})
 	require.Regexp(t, `^res/[0-9a-f]+\n\n$`, a.out.String())
 	b := ctl(t, g, "lock", "res", "echo", "got it")
-	testtime.Until(t, fmt.Sprintf("B waits: A says %q, B %q", a.out, b.out), func() bool {
+	testtime.Until(t, "B waits", func() bool {
 		return len(get(t, c, "res/", clientv3.WithPrefix()).Kvs) == 2
 	})
 	require.Empty(t, b.out.String())
@@ -37,11 +37,11 @@ func TestLockWithEtcdctl(t *testing.T) {
 	require.Regexp(t, `^res/[0-9a-f]+ [1-9][0-9]*$`, env)
 
 	a = ctl(t, g, "lock", "--ttl", "5", "res")
-	testtime.Until(t, fmt.Sprintf("A holds: %q", a.out), func() bool {
+	testtime.Until(t, "A holds", func() bool {
 		return strings.HasSuffix(a.out.String(), "\n\n")
 	})
 	b = ctl(t, g, "lock", "res", "echo", "got it")
-	testtime.Until(t, fmt.Sprintf("B waits: A says %q, B %q", a.out, b.out), func() bool {
+	testtime.Until(t, "B waits", func() bool {
 		return len(get(t, c, "res/", clientv3.WithPrefix()).Kvs) == 2
 	})
 	a.stop(syscall.SIGKILL)
@@ -59,12 +59,12 @@ func TestElectionWithEtcdctl(t *testing.T) {
 	var run []*command
 	for i := range 3 {
 		run = append(run, ctl(t, g, "elect", "search", fmt.Sprint("n", i+1)))
-		testtime.Until(t, fmt.Sprintf("%d are candidates; the last says %q", i+1, run[i].out),
+		testtime.Until(t, fmt.Sprintf("%d candidates", i+1),
 			func() bool {
 				return candidates("search") == i+1
 			})
 	}
-	testtime.Until(t, fmt.Sprintf("the first leads: %q", run[0].out), func() bool {
+	testtime.Until(t, "the first leads", func() bool {
 		return strings.HasSuffix(run[0].out.String(), "\nn1\n")
 	})
 	require.Regexp(t, `^search/[0-9a-f]+\nn1\n$`, run[0].out.String())

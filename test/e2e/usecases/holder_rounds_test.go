@@ -49,6 +49,7 @@ func goHolder(kind, endpoints string) {
 		hold = election.Election{Client: c, Name: "job", ID: "go", TTL: holderTTL}.Run
 	}
 	_ = hold(ctx, func(ctx context.Context, h *lock.Held) error {
+		// real time: the pace of the holder
 		for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 			fmt.Println(h.Token(), os.Getenv("CAIRN_HOLDER"))
 		}
@@ -143,6 +144,7 @@ func TestHoldersUnderFaults(t *testing.T) {
 				faults[i], faults[j] = faults[j], faults[i]
 			})
 		}
+		// real time: the fault comes at a random moment
 		time.Sleep(time.Duration(order.Int64N(int64(holderTTL / 3))))
 		c, fault := contenders[held.holder], faults[round%len(faults)]
 		t.Logf("seed %d, token %d, %s: %s", *seed, held.token, c.kind, fault)
@@ -199,5 +201,5 @@ func pauseFollowers(g *process.Group, d time.Duration) {
 		m.Signal(syscall.SIGSTOP)
 		defer m.Signal(syscall.SIGCONT)
 	}
-	time.Sleep(d)
+	time.Sleep(d) // real time: the length of the fault
 }

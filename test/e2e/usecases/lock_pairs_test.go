@@ -150,7 +150,8 @@ func TestEachPairOfClientsExcludesEachOther(t *testing.T) {
 			testtime.Until(t, "the keys of all waiters", func() bool {
 				return len(get(t, admin, prefix, clientv3.WithPrefix()).Kvs) == 2*len(all)
 			})
-			time.Sleep(300 * time.Millisecond) // for a waiter that ignores the holder
+			// real time: a waiter gets a chance to ignore the holder
+			time.Sleep(300 * time.Millisecond)
 			for second, got := range waiters {
 				require.False(t, got.Load(), "%s has not waited", second)
 			}
