@@ -30,6 +30,7 @@ var (
 	limitArgument = map[string]int{
 		"time.After": 0, "time.AfterFunc": 0, "time.NewTimer": 0, "context.WithTimeout": 1,
 		"require.Eventually": 2, "require.EventuallyWithT": 2, "assert.Eventually": 2,
+		"process.Within": 1, "net.DialTimeout": 2,
 	}
 )
 
@@ -131,14 +132,18 @@ func unsteadyCalls(t *testing.T, files map[string]string) (found []string) {
 				continue
 			}
 			at := fset.Position(call.Pos())
-			lines := strings.Split(files[at.Filename], "\n")
-			if !strings.Contains(lines[at.Line-2]+lines[at.Line-1], exemption) {
+			if !exempt(files[at.Filename], at) {
 				found = append(found, at.String()+": "+name)
 			}
 		}
 	}
 	slices.Sort(found)
 	return found
+}
+
+func exempt(text string, at token.Position) bool {
+	lines := strings.Split(text, "\n")
+	return strings.Contains(lines[at.Line-2]+lines[at.Line-1], exemption)
 }
 
 // limitOf returns the time limit that a call sets, or nil.
