@@ -5,7 +5,6 @@ package process
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/program"
@@ -39,16 +37,6 @@ func Main(m *testing.M) int {
 
 // Link and NoteSources are those of package program.
 var Link, NoteSources = program.Link, program.NoteSources
-
-// Patience is that of package testtime.
-const Patience = testtime.Patience
-
-// Within is a context that ends after d, or with the test.
-func Within(t testing.TB, d time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), d)
-	t.Cleanup(cancel)
-	return ctx
-}
 
 // Output collects what a process prints.
 type Output struct {

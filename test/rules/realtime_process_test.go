@@ -102,7 +102,6 @@ func TestUsesOfSpeed(t *testing.T) {
 		"require.Eventually(t, f, testtime.Patience, 1)" + excuse: 1,
 		"context.WithTimeout(ctx, 2*testtime.Patience)":           1,
 		"context.WithTimeout(ctx, testtime.Patience)":             0,
-		"process.Within(t, time.Second)":                          1,
 		"for time.Now().Before(end) {}":                           1,
 		"for time.Since(began) < limit {}":                        1,
 		"require.Less(t, time.Since(began), limit)":               1,

@@ -30,7 +30,7 @@ var (
 	limitArgument = map[string]int{
 		"time.After": 0, "time.AfterFunc": 0, "time.NewTimer": 0, "context.WithTimeout": 1,
 		"require.Eventually": 2, "require.EventuallyWithT": 2, "assert.Eventually": 2,
-		"process.Within": 1, "net.DialTimeout": 2,
+		"net.DialTimeout": 2,
 	}
 )
 

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
@@ -28,7 +29,7 @@ func TestStart(t *testing.T) {
 	cmd.Stderr = os.Stderr
 	require.NoError(t, cmd.Start())
 	defer cmd.Process.Kill()
-	deadline := time.AfterFunc(process.Patience, func() { _ = cmd.Process.Kill() })
+	deadline := time.AfterFunc(testtime.Patience, func() { _ = cmd.Process.Kill() })
 	defer deadline.Stop()
 
 	var endpoints, greeting string

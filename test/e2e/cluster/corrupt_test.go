@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os/exec"
 	"testing"
@@ -45,7 +46,9 @@ func TestCorruptMemberIsNamedAndHeals(t *testing.T) {
 	bc := g.Connect(bad)
 	testtime.Until(t, "the refusal of reads", func() bool {
 		// real time: an attempt that times out is repeated
-		_, err := bc.Get(process.Within(t, time.Second), "k77", clientv3.WithSerializable())
+		attempt, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := bc.Get(attempt, "k77", clientv3.WithSerializable())
 		return err != nil && bytes.Contains([]byte(err.Error()), []byte("corrupt cluster"))
 	})
 	_, err = bc.Put(testtime.Context(t), "k", "v")

@@ -165,7 +165,9 @@ func TestEverythingIsRenewed(t *testing.T) {
 	defer c.Close()
 	testtime.UntilNoError(t, "a write", func() error {
 		// real time: an attempt that times out is repeated
-		_, err := c.Put(process.Within(t, time.Second), "k", "v")
+		attempt, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := c.Put(attempt, "k", "v")
 		return err
 	})
 	m.Stop()

@@ -3,6 +3,7 @@
 package sick
 
 import (
+	"context"
 	"strings"
 	"sync"
 	"testing"
@@ -18,7 +19,6 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/cairn-kv/cairn/test/faultlab"
-	"github.com/cairn-kv/cairn/test/process"
 )
 
 var key = []byte("k")
@@ -62,7 +62,9 @@ func errorsWithoutLeader(s *scene) map[string]error {
 	require.NoError(s.t, err)
 	defer func() { _ = conn.Close() }()
 	// real time: some calls never end without a leader
-	ctx, errs := process.Within(s.t, 20*time.Second), map[string]error{}
+	ctx, cancel := context.WithTimeout(s.ctx, 20*time.Second)
+	defer cancel()
+	errs := map[string]error{}
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for name, request := range calls {

@@ -51,7 +51,8 @@ func within(d time.Duration) context.Context {
 }
 
 // patience is how long this program waits for what must happen.
-const patience = 45 * time.Second
+// It equals testtime.Patience, which this module cannot import.
+const patience = 5 * time.Minute
 
 func soon() context.Context { return within(patience) }
 

@@ -9,6 +9,7 @@ first_answer() {
 	local out address
 	eventually quietly kubectl wait --for 'jsonpath={.status.podIP}' pod/my-cairn-0
 	address=$(address_of 0)
+	# shellcheck disable=SC2329 # eventually calls it
 	answers() { out=$(anonymous "$address") && [[ $out == '{'* ]]; }
 	LONGEST_PAUSE=0.05 eventually answers || fail "no answer: $out"
 	contains "$out" "user name is empty" "the first answer to a put without a user"
