@@ -76,7 +76,7 @@ func TestTheReadmesShowTheUndoOfTheGuide(t *testing.T) {
 		require.Contains(t, textOf(t, readme), "$ "+blocks[1].Text+blocks[2].Text+"```")
 		for line := range strings.Lines(textOf(t, readme)) {
 			if strings.HasPrefix(line, "$ cairn kube") {
-				require.Contains(t, textOf(t, "guide/kubernetes-objects.md"), line[2:])
+				require.Contains(t, textOf(t, "guide/undo-kubernetes.md"), line[2:])
 			}
 		}
 	}

@@ -48,7 +48,7 @@ docker() {
 `
 	sh := loopbackShell(t)
 	page := follow(t, func(script string) string { return sh(docker + script) },
-		readBlocks(t, "guide/compose.md"))
+		readBlocks(t, "guide/install.md"))
 	page.run(".env")
 	page.run("compose up")
 	page.run("compose exec")

@@ -113,21 +113,24 @@ func TestPrintedPagesExist(t *testing.T) {
 	}
 }
 
-// The index of the manual names every page for users. It is the menu of the site, too.
-func TestIndexNamesAllPages(t *testing.T) {
-	for _, index := range []string{"README.md", "zh/README.md"} {
-		text, err := os.ReadFile(index)
-		require.NoError(t, err)
-		named := strings.ReplaceAll(string(text), "(../", "(") // pages without a translation
-		for _, pattern := range []string{"*.md", "guide/*.md", "cookbook/*.md"} {
+// Each page is in an index. That of the manual is the menu of the site, too.
+func TestIndexesNameAllPages(t *testing.T) {
+	for _, language := range []string{"", "zh/"} {
+		listed := slices.Clone(movedPages)
+		for _, index := range []string{"README.md", "cookbook/README.md", "internals.md"} {
+			for _, m := range link.FindAllStringSubmatch(textOf(t, language+index), -1) {
+				target := filepath.Join(filepath.Dir(language+index), m[1])
+				listed = append(listed, strings.TrimPrefix(filepath.ToSlash(target), language))
+			}
+		}
+
+		for _, pattern := range []string{"*.md", "guide/*.md", "cookbook/*.md", "format/*.md"} {
 			pages, err := filepath.Glob(pattern)
 			require.NoError(t, err)
 			require.NotEmpty(t, pages)
 			for _, page := range pages {
-				page = filepath.ToSlash(page)
-				listed := strings.Contains(named, "("+page+")") || slices.Contains(movedPages, page)
-				if page != "README.md" && !listed {
-					t.Errorf("add %s to docs/%s", page, index)
+				if !slices.Contains(listed, filepath.ToSlash(page)) {
+					t.Errorf("add %s to an index in docs/%s", page, language)
 				}
 			}
 		}

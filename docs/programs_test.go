@@ -13,6 +13,14 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
+const wholePrograms = "## Whole programs for a secure cluster"
+
+func TestCommandsOfTheLanguagesGuide(t *testing.T) {
+	t.Parallel()
+	_, blocks := splitBlocks(t, "guide/languages.md", wholePrograms)
+	runBlocks(t, blocks, runningServer, "")
+}
+
 // The Python and the JavaScript program need libraries, which test/e2e/clients/run.sh installs.
 // It names the interpreter in CAIRN_PYTHON, and the folder of npm in CAIRN_NODE_MODULES.
 func TestProgramsOfASecureCluster(t *testing.T) {
@@ -39,8 +47,8 @@ func TestProgramsOfASecureCluster(t *testing.T) {
 			cairn put app/locks/$key '' --lease $lease >/dev/null 2>&1 || true
 		done
 		ETCDCTL_ENDPOINTS=https://` + ports.Free(t) + ",$ETCDCTL_ENDPOINTS\n"
-	page := follow(t, func(script string) string { return sh(before + script) },
-		readBlocks(t, "guide/programs.md"))
+	blocks, _ := splitBlocks(t, "guide/languages.md", wholePrograms)
+	page := follow(t, func(script string) string { return sh(before + script) }, blocks)
 	page.run("./shop")
 	require.Contains(t, sh(`SHOP_USER=web SHOP_PASSWORD=$(cat prod/clients/web/password) \
 		./shop prod/clients/nobody $ETCDCTL_ENDPOINTS`), "created: false")

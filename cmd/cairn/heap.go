@@ -21,7 +21,9 @@ import (
 func tuneRuntime(serving *atomic.Bool, memoryLimit int64) (stop func()) {
 	if os.Getenv("GOMAXPROCS") == "" {
 		// One more than the machine has: when compactions and garbage collection keep all of them
-		// busy, a request still finds one, and the kernel runs it soon. See docs/decisions/0005.
+		// busy, a request still finds one, and the kernel runs it soon. Otherwise each of its
+		// steps would wait for a time slice of 10 ms. The slot costs some CPU time on a busy
+		// machine, and a second one would slow down normal requests.
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
 	}
 	group, err := config.ContainerMemory()

@@ -17,11 +17,10 @@ import (
 // foreignFlags lists, by page, the flags of other programs and the examples of wrong flags.
 var foreignFlags = map[string]string{
 	"CONTRIBUTING.md": "watch resume",
-	"compose.md":      "wait volumes",
 	"from-etcd.md":    "etcd-servers",
 	"go-client.md":    "include",
 	"v2-etcdctl.md":   "x",
-	"install.md":      "now",
+	"install.md":      "now wait volumes",
 	"helm.md":         "set reuse-values reset-then-reuse-values no-hooks atomic rollback-on-failure",
 	"CHANGELOG.md":    "delete-emptydir-data no-hooks",
 	"control-plane.md": "format patch-file patches config " +
@@ -34,7 +33,7 @@ var foreignFlags = map[string]string{
 
 	"tls.md":             "no-block",
 	"change-members.md":  "now no-block",
-	"undo-kubernetes.md": "etcd-servers",
+	"undo-kubernetes.md": "disable-controller-manager",
 }
 
 func TestEachFlagOfTheManualExists(t *testing.T) {

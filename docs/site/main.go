@@ -1,5 +1,7 @@
 // Command site makes the documentation site from the Markdown files of the repository: static pages
 // with a menu and a search that also work from a folder, without a server and without a network.
+// The search matches parts of words, so Chinese needs no dictionary. Hugo with Hextra would need
+// over 250 modules and its own titles and order, and loads its search from another site.
 //
 //	go run . -out public
 package main

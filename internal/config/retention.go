@@ -12,7 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/host"
 )
 
-// Retention returns how much history automatic compaction keeps (server-config.md section 11).
+// Retention returns how much history automatic compaction keeps.
 func (c *Config) Retention() (host.Retention, error) {
 	v := cmp.Or(c.AutoCompactionRetention, "0")
 	switch c.AutoCompactionMode {

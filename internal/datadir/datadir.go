@@ -17,6 +17,12 @@
 // that is a link or a mount point is filled in its place: see places.go.
 //
 // A name that ends in .tmp belongs to something unfinished, which no start reads.
+//
+// A received snapshot becomes a new directory, while requests continue. In place, it would need one
+// huge batch, or readers would see half of it. When it is durable and raft accepts it, the member
+// marks the log, writes member/current, and switches. The old database stays for the reads in
+// progress. After a crash, a start uses db-INDEX if the log begins at that index, and otherwise the
+// current one. It deletes all others.
 package datadir
 
 import (

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// Metrics are the metrics of a host, under etcd's names (v3-gateway-http.md section 7).
+// Metrics are the metrics of a host, under etcd's names.
 type Metrics struct {
 	reg prometheus.Registerer
 

@@ -30,7 +30,7 @@ type Sites struct {
 // host name.
 var monitored = []string{"/health", "/livez", "/readyz", "/metrics", "/version"}
 
-// Guard refuses requests from other sites and to unknown host names (v3-gateway-http.md section 2).
+// Guard refuses requests from other sites and to unknown host names.
 func (s *Sites) Guard(next http.Handler) http.Handler {
 	log := &logging.Repeated{Log: s.Logger}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

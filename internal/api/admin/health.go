@@ -17,8 +17,7 @@ type condition struct {
 	Reason string `json:"reason"`
 }
 
-// health answers GET /health: alarms, then the leader, then a read (v3-gateway-http.md section
-// 4.1).
+// health answers GET /health: alarms, then the leader, then a read.
 func (p *Pages) health(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	reason := p.unhealthyReason(r.Context(), q["exclude"], q.Get("serializable") == "true")

@@ -11,7 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/listener"
 )
 
-// metrics are the metrics of the pages themselves (v3-gateway-http.md section 7.1).
+// metrics are the metrics of the pages themselves.
 type metrics struct {
 	healthy   prometheus.Counter
 	unhealthy prometheus.Counter

@@ -41,7 +41,7 @@ type Processors struct {
 
 // NewProcessors returns a queue in which a read fails only if no waiting read gets its turn for
 // timeout, as when a disk hangs. A queue that is only long fails no read, because etcd serves them
-// all. It leaves one slot of Go's scheduler to all other work: see docs/decisions/0005.
+// all. It leaves one slot of Go's scheduler to all other work: cmd/cairn adds that slot.
 func NewProcessors(timeout time.Duration) *Processors {
 	seats := int64(max(runtime.GOMAXPROCS(0)-1, 1))
 	return &Processors{timeout: timeout, start: time.Now(),

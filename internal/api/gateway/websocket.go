@@ -19,7 +19,7 @@ func isUpgrade(r *http.Request) bool { return websocket.IsWebSocketUpgrade(r) }
 const closeWithin = time.Second
 
 // bridge serves a request over a WebSocket. Each text frame from the client is a line of the
-// request's body, and each line of the response is a text frame (v3-gateway-http.md section 3.6).
+// request's body, and each line of the response is a text frame.
 //
 // It uses two goroutines: this one runs the handler and writes, and the other one reads frames
 // until the connection is closed.

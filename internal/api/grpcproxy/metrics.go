@@ -9,7 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 )
 
-// Metrics has the metrics of etcd's proxy (v3-gateway-http.md section 7.7), and those of its gRPC
+// Metrics has the metrics of etcd's proxy, and those of its gRPC
 // server.
 type Metrics struct {
 	watchers prometheus.Gauge

@@ -8,7 +8,7 @@ import (
 
 const (
 	// reservedFiles are the open files that connections must leave to the member itself: its log,
-	// its database and other members (server-config.md section 9).
+	// its database and other members.
 	reservedFiles = 150
 	// leastDatabaseFiles is the part of reservedFiles that the database may keep open.
 	leastDatabaseFiles = 80

@@ -27,7 +27,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// Config has the limits and the parts of the API (server-config.md section 2.1).
+// Config has the limits and the parts of the API.
 type Config struct {
 	Version         string // version of the server, x.y.z
 	MaxRequestBytes int

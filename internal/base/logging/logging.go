@@ -18,7 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
-// Outputs that are not files (server-config.md section 12).
+// Outputs that are not files.
 const (
 	Default = "default" // stderr, which systemd writes to its journal
 	Stderr  = "stderr"

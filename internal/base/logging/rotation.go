@@ -13,8 +13,7 @@ import (
 const DefaultRotation = `{"maxsize": 100, "maxage": 0, "maxbackups": 0, ` +
 	`"localtime": false, "compress": false}`
 
-// Rotation says when a log file is renamed, and which renamed files are kept
-// (server-config.md section 2.4).
+// Rotation says when a log file is renamed, and which renamed files are kept.
 type Rotation struct {
 	MaxSize    int  `json:"maxsize"`    // in MiB; 0 means 100
 	MaxAge     int  `json:"maxage"`     // in days; 0 keeps files of any age

@@ -44,7 +44,7 @@ an archive need no cluster. "kubectl create -f" accepts the YAML and the JSON, s
 have the values of Secrets, as those of kubectl do.`,
 		Example: `  cairn kube get deploy -n shop --backup snapshot.db
   cairn kube get deploy/web -n shop --backup snapshot.db -o yaml
-  cairn kube get cm,secrets -A --at 10m`,
+  cairn kube get cm,secrets -A --at rev:424`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains([]string{"", "wide", "name", "yaml", "json"}, p.format) {
 				return etcdctl.BadArgs("--output takes yaml, json, name or wide")

@@ -37,10 +37,10 @@ func historyCommand(q *query) *cobra.Command {
 		Use:   "history KIND[/NAME]",
 		Short: "Lists the changes of objects, each with a diff",
 		Long: `Lists the changes of objects, each with a diff of the YAML. The diff has no
-managedFields, and masks the values of Secrets. Changes of only the status are counted.
-The last line has the command that undoes the last change.`,
+managedFields, and masks the values of Secrets. The list leaves out changes of only
+the status. The last line has the command that undoes the last change.`,
 		Example: `  cairn kube history cm/settings -n shop
-  cairn kube history deploy -A --since 2h`,
+  cairn kube history deploy -A --since rev:400`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if h.limit < 0 {
 				return etcdctl.BadArgs("--limit must not be negative")
@@ -166,7 +166,7 @@ func (h *objectHistory) printUnchanged(ctx context.Context, found map[selector]b
 	}
 	return h.eachObject(ctx, rest, func(k kube.Key, kv *client.KeyValue) error {
 		h.markFound(found, k)
-		h.Say("rev:%d  has %s, unchanged since", kv.ModRevision, words.Shown(k.Located()))
+		h.Say("rev:%d  last write of %s", kv.ModRevision, words.Shown(k.Located()))
 		if h.isNamed() {
 			h.printDiff(nil, kv.Value)
 		}

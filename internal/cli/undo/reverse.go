@@ -70,8 +70,8 @@ func (n *objectUndo) adviseReverse(done bulk.Outcome) {
 	}
 	n.Note(reverseAdvice, strings.Join(commands, "; "))
 	if len(revived) > 0 {
-		n.Note("kubectl shows no preview. It also deletes newer objects that belong to these, " +
-			"and can delete their volumes.")
+		n.Note("If you run that, kubectl deletes at once, without a preview. It also deletes " +
+			"newer objects that belong to these, and can delete their volumes.")
 	}
 }
 

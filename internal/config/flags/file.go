@@ -17,7 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
-// readFile reads all options from a YAML file (server-config.md section 5).
+// readFile reads all options from a YAML file.
 func (p *parser) readFile(name string) error {
 	b, err := os.ReadFile(name)
 	if err != nil {

@@ -76,7 +76,7 @@ type Cluster struct {
 	Joining bool
 }
 
-// Find returns the cluster of a new member (server-config.md section 7).
+// Find returns the cluster of a new member.
 func Find(ctx context.Context, o Options) (*Cluster, error) {
 	if err := o.discover(ctx); err != nil {
 		return nil, err

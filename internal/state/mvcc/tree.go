@@ -9,7 +9,10 @@ import (
 // The index is a B+tree. It maps each key to its newest record and to the revisions of its older
 // records. Nodes are copied before they are changed, so a view only has to keep the root. Every
 // node knows the number and the size of the live keys below it. So counting a range takes O(log n),
-// however large the range is.
+// however large the range is. A quota thus needs no stored counter, and a new one needs no scan.
+//
+// tidwall/btree, which the leases use, counts items but not live keys: a deleted key stays in the
+// index until a compaction. This tree also skips such keys, and changes a whole range in one step.
 
 const (
 	maxLeaf  = 23 // items in a leaf

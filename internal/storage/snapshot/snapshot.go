@@ -7,6 +7,11 @@
 // that neither a temporary file nor memory for the content is needed. It is
 // read with every offset checked: a damaged file gives an error, never a crash.
 //
+// bbolt can do neither: it writes its pages in random order, and a damaged file
+// can crash it. One pass is not enough, because the first message names the size,
+// and the first page names the root. Messages have the 32 KiB that clients of
+// etcd get, although larger ones would be faster.
+//
 // The format is drawn in docs/format/db.md.
 package snapshot
 

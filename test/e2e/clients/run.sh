@@ -100,7 +100,7 @@ if [ -d "$work/etcd3/node_modules/etcd3" ]; then
 fi
 if "$python" -c "import etcd3" 2>/dev/null && [ -d "$work/etcd3/node_modules/etcd3" ]; then
 	CAIRN_BIN=$binary CAIRN_PYTHON=$python CAIRN_NODE_MODULES=$work/etcd3/node_modules \
-		go test -count 1 -tags e2e ../../../docs -run ProgramsOfASecureCluster || fail "the programs of docs/guide/programs.md"
+		go test -count 1 -tags e2e ../../../docs -run ProgramsOfASecureCluster || fail "the programs of examples/shop"
 fi
 if command -v java >/dev/null || need default-jdk-headless; then
 	page Hello.java "$work" java

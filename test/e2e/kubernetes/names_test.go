@@ -83,7 +83,7 @@ func (s *site) compareNames() {
 }
 
 func (s *site) followObjectsGuide() {
-	blocks, err := manual.Read("../../../docs/guide/kubernetes-objects.md")
+	_, blocks, err := manual.Split(guidePage, namespaceSection, helmSection, volumeSection)
 	require.NoError(s.t, err)
 	const show = "kubectl get -n shop deploy/web cm/settings -o jsonpath={..uid}{..pool}"
 	want := s.shell(show)

@@ -39,6 +39,13 @@ const (
 	bindings = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
 )
 
+// These sections of the guide have tests of their own. TestObjectsByTheirNames runs all others.
+const (
+	namespaceSection = "## Bring back a namespace"
+	helmSection      = "## Undo a helm uninstall"
+	volumeSection    = "## A volume hangs in Terminating"
+)
+
 // site is three members, a control plane, and the shell of their administrator.
 type site struct {
 	*controlplane.Plane
@@ -102,10 +109,13 @@ func (s *site) shell(script string) string {
 
 // followGuide runs the commands that need no snapshot. The page shows the output for shop.
 func (s *site) followGuide(ns string) (out string) {
-	_, blocks, err := manual.Split(guidePage, snapshotSections...)
+	blocks, _, err := manual.Split(guidePage, namespaceSection)
 	require.NoError(s.t, err)
+	snapshotBlocks, _, err := manual.Split(guidePage, snapshotSections...)
+	require.NoError(s.t, err)
+	out = s.shell("cairn history /registry/namespaces/ --prefix --deleted")
 	last := ""
-	for _, b := range blocks {
+	for _, b := range blocks[:len(blocks)-len(snapshotBlocks)] {
 		if b.Language == "sh" {
 			last = s.shell(strings.ReplaceAll(b.Text, "shop", ns))
 			out += last
@@ -113,6 +123,8 @@ func (s *site) followGuide(ns string) (out string) {
 			require.NoError(s.t, b.Check(last))
 		}
 	}
+	out += s.shell("cairn history /registry/ --prefix --no-noise --since 5m --limit 10")
+	out += s.shell("cairn top --namespaces --once")
 	require.Contains(s.t, out, "(Namespace "+ns+": deletion began)")
 	require.Contains(s.t, out, "To undo the last deletion: cairn undo --namespace "+ns+"\n")
 	require.Regexp(s.t, `(?m)^ `+ns+` +\d{3} `, out, "top")

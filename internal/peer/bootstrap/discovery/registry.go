@@ -1,5 +1,5 @@
 // Package discovery finds the first members of a cluster if the options do not list them: in a
-// registry in another cluster, or in the DNS (server-config.md sections 7.4 and 7.5).
+// registry in another cluster, or in the DNS.
 //
 // It must never know what the result is used for, and stores nothing.
 package discovery
