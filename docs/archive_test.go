@@ -2,7 +2,10 @@
 
 package docs
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // The pages about the archive start their own members, one after the other at the same address.
 const noServer = `
@@ -11,9 +14,19 @@ export PATH="$PWD/bin:$PATH" TMPDIR=$PWD ETCD_LISTEN_PEER_URLS=http://localhost:
 export ETCD_LISTEN_CLIENT_URLS=http://localhost:2379 ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379
 `
 
+const archivePractice = "### Practise with the archive"
+
+func TestCommandsOfTheRestoreGuide(t *testing.T) {
+	t.Parallel()
+	_, blocks := splitBlocks(t, "guide/restore.md", archivePractice)
+	runBlocks(t, blocks, runningServer, "")
+}
+
 func TestCommandsOfTheArchiveGuide(t *testing.T) {
 	t.Parallel()
-	runPage(t, "guide/archive.md", noServer, `
+	restore, setup := splitBlocks(t, "guide/archive.md", "## Restore a cluster")
+	practice, _ := splitBlocks(t, "guide/restore.md", archivePractice)
+	runBlocks(t, slices.Concat(setup, practice, restore), noServer, `
 # The test copy starts without the archive, and an undo reaches the timeline before the restore.
 ETCD_ARCHIVE= ETCD_LISTEN_PEER_URLS=http://localhost:12380 ETCD_LISTEN_CLIENT_URLS=http://localhost:12379 \
   ETCD_ADVERTISE_CLIENT_URLS=http://localhost:12379 cairn --data-dir practice 2>practice.log &

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,6 +78,23 @@ func TestTheReadmesShowTheUndoOfTheGuide(t *testing.T) {
 		for line := range strings.Lines(textOf(t, readme)) {
 			if strings.HasPrefix(line, "$ cairn kube") {
 				require.Contains(t, textOf(t, "guide/undo-kubernetes.md"), line[2:])
+			}
+		}
+	}
+}
+
+// The command of the README installs only cairn.
+func TestPagesRunNoToolsOfEtcd(t *testing.T) {
+	tool := regexp.MustCompile(`\b(etcdctl|etcdutl) `)
+	for _, page := range pages(t) {
+		if slices.Contains([]string{"ctl2.md", "etcdctl.md"}, filepath.Base(page)) {
+			continue // the tool is their subject
+		}
+		blocks, err := manual.Read(page)
+		require.NoError(t, err)
+		for _, b := range blocks {
+			if b.Language == "sh" && tool.MatchString(b.Text) {
+				t.Errorf("%s: write cairn in\n%s", page, b.Text)
 			}
 		}
 	}

@@ -37,7 +37,8 @@ func checkConfig(args []string, stdout, stderr io.Writer) int {
 	}
 	if opts.EmptyFile {
 		fmt.Fprintf(stderr, "cairn: %s is empty, as a failed template leaves it. A member would "+
-			"found a new cluster with the defaults. If you want that, write {} into it\n", args[1])
+			"bootstrap a new cluster with the defaults. If you want that, write {} into it\n",
+			args[1])
 		return 1
 	}
 	// Warnings, such as unknown keys and options that have no effect.

@@ -33,7 +33,7 @@ var foreignFlags = map[string]string{
 
 	"tls.md":             "no-block",
 	"change-members.md":  "now no-block",
-	"undo-kubernetes.md": "disable-controller-manager",
+	"undo-kubernetes.md": "disable-controller-manager keep-history",
 }
 
 func TestEachFlagOfTheManualExists(t *testing.T) {

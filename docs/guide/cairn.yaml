@@ -134,10 +134,10 @@
 # Autopilot
 # ---------
 
-# Without data, found the cluster, join it, or wait as a spare. As leader, let others join.
+# Without data, bootstrap the cluster, join it, or wait as a spare. As leader, let others join.
 #autopilot: false
 
-# With --autopilot, found no cluster after this time, such as 2030-12-17T09:41:00Z.
+# With --autopilot, bootstrap no cluster after this time, such as 2030-12-17T09:41:00Z.
 #found-until: ""
 
 # Join while there are fewer voters. 0 means the number of names in --initial-cluster.

@@ -73,7 +73,7 @@ func clusterIn(ctx context.Context, a *archive.Archive) string {
 func (j *joining) takeOrder(w http.ResponseWriter, r *http.Request) {
 	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 || access.FromOtherSite(r) ||
 		r.TLS.VerifiedChains[0][0].Subject.CommonName != "root" {
-		http.Error(w, "only the client certificate of root may found a cluster",
+		http.Error(w, "only the client certificate of root may bootstrap a cluster",
 			http.StatusForbidden)
 		return
 	}
@@ -84,7 +84,7 @@ func (j *joining) takeOrder(w http.ResponseWriter, r *http.Request) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if order != j.order || time.Since(j.ordered) >= orderLasts {
-		j.process.Log.Warn("root permits the founding of a cluster", "from", r.RemoteAddr,
+		j.process.Log.Warn("root permits the bootstrap of a cluster", "from", r.RemoteAddr,
 			"anew", order == bootstrap.FoundAnew)
 	}
 	j.order, j.ordered = order, time.Now()

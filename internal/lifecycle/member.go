@@ -52,7 +52,7 @@ func (p *Process) NewMember(start *Start, parts Parts) *Member {
 func (m *Member) Watch(ctx context.Context) (stop func()) {
 	autopilot := m.autopilotReport()
 	if autopilot != nil && autopilot.OutgrownList {
-		m.Log.Warn("the cluster has outgrown --initial-cluster, so a lost disk could found a " +
+		m.Log.Warn("the cluster has outgrown --initial-cluster, so a lost disk could bootstrap a " +
 			"second one: list all voters, or set --initial-cluster-state=existing")
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))

@@ -28,9 +28,14 @@ type manualAmendment struct{ file, old, new string }
 // machine is too slow for them.
 var fillQuotaWithRandomBytes = manualAmendment{"commands_test.go", "/dev/zero", "/dev/urandom"}
 
+// This hint of "cluster init" is text for people.
+var sayBootstrap = manualAmendment{"guide/secure.md", "would found", "would bootstrap"}
+
 var manualAmendments = map[string][]manualAmendment{
-	"0.6.0": {fillQuotaWithRandomBytes},
+	"0.7.0": {sayBootstrap},
+	"0.6.0": {fillQuotaWithRandomBytes, sayBootstrap},
 	"0.5.0": {
+		sayBootstrap,
 		fillQuotaWithRandomBytes,
 		// Health checks for 0.4.0 need ETCDCTL_ENDPOINTS without the spares.
 		{"secure_test.go", "echo $ETCDCTL_ENDPOINTS", "echo $ETCDCTL_ENDPOINTS,$CAIRN_SPARES"},

@@ -36,10 +36,10 @@ autopilot: auto
 # Confirms a replicaCount that is lower by half or more; with "helm template", each lower one. Without
 # autopilot, remove the members first.
 remainingMembers: 0
-# "existing" if new members join a running cluster. With autopilot, it forbids empty members to found one.
+# "existing" if new members join a running cluster. With autopilot, it forbids empty members to bootstrap one.
 initialClusterState: new
 initialClusterToken: etcd-cluster-k8s
-# With autopilot, empty members found no cluster after this time, such as "2030-12-17T09:41:00Z".
+# With autopilot, empty members bootstrap no cluster after this time, such as "2030-12-17T09:41:00Z".
 # If not set: one hour after "helm install", and never with "helm template" or without persistence.
 # Only cairn has this.
 foundUntil: ""

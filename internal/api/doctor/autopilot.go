@@ -78,7 +78,7 @@ func (j *judge) autopilot() {
 				Code:   "outgrown-list",
 				Member: r.Member,
 				What: "its --initial-cluster has no majority of the voters: after a loss of " +
-					"their disks, the listed members could found a second cluster",
+					"their disks, the listed members could bootstrap a second cluster",
 				Advice: "list all voters, or set --initial-cluster-state=existing, and restart it",
 			})
 		}
@@ -113,7 +113,7 @@ func (j *judge) endlessPermission() {
 	if list := strings.Join(slices.Sorted(slices.Values(names)), ", "); list != "" {
 		j.add(Finding{
 			Code: "may-found",
-			What: "on empty disks, these members would found a new cluster without data and " +
+			What: "on empty disks, these members would bootstrap a new cluster without data and " +
 				"users: " + list,
 			Advice: "set --initial-cluster-state=existing for each, and restart them one by one. " +
 				"In the Helm chart, set initialClusterState=existing",

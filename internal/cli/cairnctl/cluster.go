@@ -48,7 +48,7 @@ func ClusterCommand() *cobra.Command {
 	users := s.command("init DIR", 1, s.initUsers,
 		"Turn on authentication, after the first start of the members")
 	users.Flags().BoolVar(&s.anew, "anew", false,
-		"found an empty cluster on empty members, although the cluster has run before")
+		"bootstrap an empty cluster on empty members, although the cluster has run before")
 	add := s.command("add DIR --member NAME=HOST", 1, s.add,
 		"Add a member to the running cluster, and write its files")
 	add.Flags().BoolVar(&s.spare, "spare", false,

@@ -28,7 +28,7 @@ func (s *clusterSetup) initUsers(ctx context.Context, _ []string) error {
 		return s.enableAuth(ctx, c, again)
 	})
 	if again && errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w\nThis cluster has run before, so empty members do not found it "+
+		return fmt.Errorf("%w\nThis cluster has run before, so empty members do not bootstrap it "+
 			"again. If all data are lost, run \"cairn restore\" for each member. To begin an "+
 			"empty cluster: cairn cluster init %s --anew", err, s.word())
 	}
@@ -38,10 +38,11 @@ func (s *clusterSetup) initUsers(ctx context.Context, _ []string) error {
 	until, err := s.dir.MarkFounded()
 	if err != nil { // the cluster is ready, and the directory may be read-only
 		s.line("Warning: %s does not record that the cluster has run (%v).", s.word(), err)
-		s.line("So after a loss of all disks, this command would found an empty cluster. " +
+		s.line("So after a loss of all disks, this command would bootstrap an empty cluster. " +
 			"To prevent that, run it once with a directory that it can write.")
 	} else if !until.IsZero() && !s.dir.Local {
-		s.line("Until %s UTC, the members would found a new cluster if all their disks were empty.",
+		s.line("Until %s UTC, the members would bootstrap a new cluster "+
+			"if all their disks were empty.",
 			until.UTC().Format(time.DateTime))
 		s.line("To end that now, copy each member's cairn.yaml again.")
 	}

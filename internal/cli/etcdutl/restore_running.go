@@ -89,5 +89,6 @@ func (r *restoreFlags) peerTLS() (*tls.Config, error) {
 }
 
 const offerMayWait = "Note: with --if-empty and autopilot, the member waits unless all members " +
-	"start, and may found a cluster. If the cluster has run before, and all its disks are lost, " +
+	"start, and may bootstrap a cluster. If the cluster has run before, " +
+	"and all its disks are lost, " +
 	"repeat this command without --if-empty."

@@ -27,9 +27,10 @@ func moment(p *time.Time) value {
 func (t *table) autopilot(c *config.AutopilotConfig) {
 	t.group = "Autopilot"
 	t.add("autopilot", boolean(&c.Enabled),
-		"Without data, found the cluster, join it, or wait as a spare. As leader, let others join.")
+		"Without data, bootstrap the cluster, join it, or wait as a spare. "+
+			"As leader, let others join.")
 	t.add("found-until", moment(&c.FoundUntil),
-		"With --autopilot, found no cluster after this time, such as 2030-12-17T09:41:00Z.")
+		"With --autopilot, bootstrap no cluster after this time, such as 2030-12-17T09:41:00Z.")
 	t.add("cluster-size", number(&c.ClusterSize),
 		"Join while there are fewer voters. 0 means the number of names in --initial-cluster.")
 	t.add("join", optionalURLs(&c.Join), "More peer URLs to ask for the cluster.")

@@ -279,7 +279,7 @@ func (j *Joiner) found(all []Sighting, age time.Duration) Decision {
 	}
 	names := j.names()
 	if names[0] != j.Me.Name {
-		return Decision{Wait: "all members are empty, and " + names[0] + " founds the cluster"}
+		return Decision{Wait: "all members are empty, and " + names[0] + " bootstraps the cluster"}
 	}
 	c := &Cluster{}
 	for _, name := range names {
@@ -363,10 +363,10 @@ func (j *Joiner) obstacle(all []Sighting, age time.Duration, begun cluster.ID) s
 	}
 	if why := j.Founding().Refusal(); why != "" {
 		return cmp.Or(silent, "no member has data") + ", and " + j.Me.Name +
-			" founds no cluster, because " + why
+			" bootstraps no cluster, because " + why
 	}
 	if silent != "" {
-		return silent + ", and only founds a cluster when all members answer"
+		return silent + ", and only bootstraps a cluster when all members answer"
 	}
 	for _, name := range j.names() {
 		switch s := sightingAt(all, j.Listed[name][0]); {
@@ -375,7 +375,7 @@ func (j *Joiner) obstacle(all []Sighting, age time.Duration, begun cluster.ID) s
 			return fmt.Sprintf("%s has the name %s, and --initial-cluster says %s",
 				s.URL, s.Name, name)
 		case s.List == "":
-			return name + " refuses to found a cluster: see its log"
+			return name + " refuses to bootstrap a cluster: see its log"
 		}
 	}
 	if age < foundAfter {

@@ -122,7 +122,7 @@ func TestOnlyAnewOverrulesThatTheClusterExists(t *testing.T) {
 	s.edit(`initial-cluster-state: new`, "initial-cluster-state: existing")
 	s.startEmpty()
 	order := process.Background(t, process.Binary, "cluster", "init", s.dir)
-	s.member.Out.Await(t, "root permits the founding")
+	s.member.Out.Await(t, "root permits the bootstrap")
 	time.Sleep(5 * time.Second) // real time: a joiner listens for 3 s, and would found then
 	require.NoDirExists(t, s.dir+"/m1/data/member")
 	// Otherwise the first command could turn authentication on during a call of the second.
@@ -138,7 +138,7 @@ func TestTheDoctorSaysHowToEndThePermission(t *testing.T) {
 	require.Contains(t, doctor(), "set --initial-cluster-state=existing")
 	m.Stop()
 	m.Start("--initial-cluster-state=existing")
-	require.NotContains(t, doctor(), "would found")
+	require.NotContains(t, doctor(), "would bootstrap")
 	f.empty(m)
 	m.Launch("--initial-cluster-state=existing")
 	f.logs(m, "cairn restore")

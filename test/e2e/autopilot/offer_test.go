@@ -40,7 +40,7 @@ func TestTheServerDecidesAboutARestoreIfEmpty(t *testing.T) {
 
 	empty(a, b, c)
 	boot(a, b)
-	f.logs(a, "only founds a cluster when all members answer")
+	f.logs(a, "only bootstraps a cluster when all members answer")
 	boot(c)
 	f.awaitVoters(a, b, c)
 	f.hasFirstKey(c)

@@ -19,7 +19,7 @@ func TestALostDisk(t *testing.T) {
 	}
 	first := f.Members[0]
 	launch(f.Members[:2]...)
-	f.logs(first, "only founds a cluster when all members answer")
+	f.logs(first, "only bootstraps a cluster when all members answer")
 	f.shows(first, "it cannot ask "+f.Members[2].PeerURL())
 	require.Contains(t, get(first, "/livez"), "200 OK")
 	require.Contains(t, get(first, "/readyz"), "503")
@@ -50,7 +50,7 @@ func TestGrowAndShrink(t *testing.T) {
 	f.awaitVoters(f.Members...)
 	f.shows(first, "tolerates 2 failures")
 	findings, _ := f.run(first, "doctor"+patient) // a busy machine has severe ones
-	require.Contains(t, findings, "could found a second cluster")
+	require.Contains(t, findings, "could bootstrap a second cluster")
 
 	f.empty(first) // its list has only itself
 	first.Launch()

@@ -94,7 +94,7 @@ func TestStandbysWithAutopilotNeedOnlyAMajority(t *testing.T) {
 		require.Contains(t, run(t, command(m)...), "Restored")
 		m.Launch(flags...)
 	}
-	lost[0].Out.Await(t, "only founds a cluster when all members answer")
+	lost[0].Out.Await(t, "only bootstraps a cluster when all members answer")
 	survivor.Launch(flags...)
 	lost[0].Out.Await(t, "autopilot does nothing without a majority")
 }
