@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/dustin/go-humanize"
 
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
 // status fails if the latest state cannot be restored. It only mentions faults in the past.
@@ -51,7 +51,7 @@ func listTips(tips []*archive.Timeline) string {
 }
 
 func (r run) printTable(all []*archive.Timeline) error {
-	w := tabwriter.NewWriter(r.cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	w := layout.NewColumnWriter(r.cmd.OutOrStdout(), 2)
 	_, _ = fmt.Fprintln(w, "TIMELINE\tFROM (UTC)\tTO (UTC)\tREVISION\tKEYS\tBASES")
 	for _, t := range all {
 		from, to := "no base", t.To.Time.UTC().Format(time.DateTime)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
 const mostGroups = 500 // that a member returns
@@ -115,7 +115,7 @@ func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
 	if page.More {
 		notes.line("There may be more %s. Name a longer prefix.", l.name)
 	}
-	w := tabwriter.NewWriter(t, 0, 0, 2, ' ', 0)
+	w := layout.NewColumnWriter(t, 2)
 	_, _ = rows.WriteTo(w) // writes to memory do not fail
 	_ = w.Flush()
 	_, _ = notes.WriteTo(t)

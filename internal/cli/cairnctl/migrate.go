@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -158,7 +158,7 @@ func (m *migration) look() []survey.Visit {
 }
 
 func (m *migration) print(visits []survey.Visit) {
-	w := tabwriter.NewWriter(m.app.Stdout, 0, 0, 2, ' ', 0)
+	w := layout.NewColumnWriter(m.app.Stdout, 2)
 	fmt.Fprintln(w, "MEMBER\tENDPOINT\tSERVER\tROLE")
 	for _, v := range visits {
 		r := v.Report

@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
@@ -65,7 +66,7 @@ func programOf(r *survey.Report) string {
 	return short.Program()
 }
 
-const statusRow = "%-*s  %-*s  %-8s  %-*s  %8s  %7s  "
+const statusRow = "%s  %s  %-8s  %-*s  %8s  %7s  "
 
 func (a *app) statusLines(visits, spares []survey.Visit, finish string) view {
 	return view{
@@ -74,19 +75,19 @@ func (a *app) statusLines(visits, spares []survey.Visit, finish string) view {
 			name, endpoint, newest := len("MEMBER"), len("ENDPOINT"), uint64(0)
 			server := 12
 			for _, v := range visits {
-				endpoint = max(endpoint, len(survey.Address(v.Endpoint)))
+				endpoint = max(endpoint, layout.Width(survey.Address(v.Endpoint)))
 				if v.Report != nil {
-					name = max(name, len(v.Report.Name))
+					name = max(name, layout.Width(v.Report.Name))
 					server = max(server, len(programOf(v.Report)))
 					newest = max(newest, v.Report.Commit)
 				} else {
 					_, known := doctor.Diagnose(visits, v, time.Now())
-					name = max(name, len(known))
+					name = max(name, layout.Width(known))
 				}
 			}
 			name, endpoint = min(name, 16), min(endpoint, 28)
-			head := fmt.Sprintf(statusRow, name, "MEMBER", endpoint, "ENDPOINT", "ROLE",
-				server, "SERVER", "DATA", "BEHIND")
+			head := fmt.Sprintf(statusRow, layout.Pad("MEMBER", name),
+				layout.Pad("ENDPOINT", endpoint), "ROLE", server, "SERVER", "DATA", "BEHIND")
 			t.line("%s", paint(terminal.Dim, head+"STATE"))
 			var advice []string
 			for _, v := range visits {
@@ -115,8 +116,8 @@ func (a *app) statusLines(visits, spares []survey.Visit, finish string) view {
 				} else if r.Slow() {
 					state, colour = "slow disk", terminal.Yellow
 				}
-				line := fmt.Sprintf(statusRow, name, cut(r.Name, name), endpoint,
-					cut(survey.Address(v.Endpoint), endpoint), role,
+				line := fmt.Sprintf(statusRow, layout.Fit(r.Name, name),
+					layout.Fit(survey.Address(v.Endpoint), endpoint), role,
 					server, programOf(r), data, behind)
 				line += state
 				if colour != "" {
@@ -150,13 +151,4 @@ func (a *app) statusLines(visits, spares []survey.Visit, finish string) view {
 		},
 		json: reportsOf(visits),
 	}
-}
-
-// cut shortens a text to n characters.
-func cut(s string, n int) string {
-	r := []rune(s)
-	if len(r) <= n {
-		return s
-	}
-	return string(r[:n-1]) + "…"
 }

@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
@@ -29,7 +29,7 @@ type objectPrinter struct {
 	*query
 	format     string
 	out        *bufio.Writer // it keeps the first error for Flush
-	table      *tabwriter.Writer
+	table      *layout.ColumnWriter
 	printed    int
 	unreadable int64
 }
@@ -63,7 +63,7 @@ have the values of Secrets, as those of kubectl do.`,
 
 func (p *objectPrinter) printAll(ctx context.Context) error {
 	p.out = bufio.NewWriter(p.Stdout)
-	p.table = tabwriter.NewWriter(p.out, 0, 0, 3, ' ', 0)
+	p.table = layout.NewColumnWriter(p.out, 3)
 	found := map[selector]bool{}
 	err := p.eachObject(ctx, p.selectors, func(k kube.Key, kv *client.KeyValue) error {
 		p.markFound(found, k)

@@ -17,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -292,9 +293,10 @@ func orderTimes(printed *Revision, list []*Revision) {
 }
 
 func (h *history) lines(t *command.Text, r *Revision) {
-	const row = "%-19s  %10v  %-10s  %s"
+	const row = "%-19s  %10v  %s  %s"
+	const userWidth = 10
 	if h.printed == nil {
-		t.Line(row, "TIME (UTC)", "REVISION", "USER", "CHANGE")
+		t.Line(row, "TIME (UTC)", "REVISION", layout.Pad("USER", userWidth), "CHANGE")
 	}
 	if r.Timeline != "" && (h.printed == nil || h.printed.Timeline != r.Timeline) {
 		t.Line("timeline %s", r.Timeline)
@@ -315,7 +317,8 @@ func (h *history) lines(t *command.Text, r *Revision) {
 	if !r.Time.IsZero() {
 		when = r.Time.UTC().Format(time.DateTime)
 	}
-	t.Line(row, when, r.Revision, cmp.Or(words.Shown(r.User), "-"), strings.Join(changes, "; "))
+	user := layout.Pad(cmp.Or(words.Shown(r.User), "-"), userWidth)
+	t.Line(row, when, r.Revision, user, strings.Join(changes, "; "))
 	for i, kv := range r.Values {
 		printValue(t, kv, r.previous[i])
 	}
