@@ -9,7 +9,6 @@ async function run() {
       app: "src/main.tsx",
       style: "src/style.css",
       icon: "src/icon.svg",
-      warn: "src/icon-warn.svg",
       bad: "src/icon-bad.svg",
     },
     outdir: "dist",
@@ -36,10 +35,6 @@ async function run() {
     .replace(
       "ICON",
       names.find((n) => n.startsWith("icon-")),
-    )
-    .replace(
-      "WARN",
-      names.find((n) => n.startsWith("warn-")),
     )
     .replace(
       "BAD",

@@ -158,7 +158,8 @@ function Findings({ of }: { of: Finding[] }) {
     <article class={of.some((f) => f.severe) ? "finding severe" : "finding"}>
       {of.map((f) => (
         <p key={f.where}>
-          <b aria-hidden="true">!</b> {f.where && f.where !== "cluster" && <strong>{f.where}: </strong>}
+          {f.severe && <b aria-hidden="true">! </b>}
+          {f.where && f.where !== "cluster" && <strong>{f.where}: </strong>}
           {finding(f).what}
         </p>
       ))}

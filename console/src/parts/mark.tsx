@@ -8,7 +8,7 @@ const state = computed(() =>
 );
 
 const icon = document.querySelector<HTMLLinkElement>("link[rel=icon]")!;
-const files: Record<string, string> = { good: icon.href, warn: icon.dataset.warn!, bad: icon.dataset.bad! };
+const files: Record<string, string> = { good: icon.href, info: icon.href, bad: icon.dataset.bad! };
 effect(() => {
   if (icon.href !== files[state.value]) icon.href = files[state.value];
 });

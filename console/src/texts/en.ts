@@ -136,7 +136,7 @@ export const en = {
   noSpace: "Writes do not work: the quota is used up.",
   writesMayFail: "Writes may fail.",
   leads: (name: string) => `${name} leads`,
-  health: { good: "Healthy", warn: "Warning", bad: "Critical" },
+  health: { good: "Healthy", info: "Note", bad: "Critical" },
   lastBackup: "Last backup:",
   noBackup: "none known since the members started",
   archiveIs: "Archive:",

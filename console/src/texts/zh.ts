@@ -136,7 +136,7 @@ export const zh: Texts = {
   noSpace: "无法写入：配额已用完。",
   writesMayFail: "写入可能失败。",
   leads: (name) => `Leader 是 ${name}`,
-  health: { good: "健康", warn: "警告", bad: "严重" },
+  health: { good: "健康", info: "有提示", bad: "严重" },
   lastBackup: "最近备份：",
   noBackup: "成员启动以来没有记录",
   archiveIs: "归档：",

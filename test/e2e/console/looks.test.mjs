@@ -28,6 +28,20 @@ test("the tree opens where the keys are, and a key has the same size everywhere"
   await page.getByRole("option", { name: "/registry/nodes/0 22 B" }).waitFor();
 });
 
+test("only a severe finding has the colour of an alarm", async () => {
+  for (const severe of [false, true]) {
+    const answer = await report();
+    answer.findings = [{ code: "slow-disk", severe, where: "m1", what: "syncs take 12 ms" }];
+    const page = await open("limits");
+    await page.route("**/inspect/cluster", (route) => route.fulfill({ json: answer }));
+    await page.getByRole("link", { name: "Overview" }).click();
+    await page.locator(".finding", { hasText: "syncs take 12 ms" }).waitFor();
+    const alarms = page.locator(":is(h1 svg, .state, .mark):is(.warn, .bad), .finding b");
+    assert.equal(await alarms.count(), severe ? 4 : 0);
+    await picture(page, severe ? "severe" : "note");
+  }
+});
+
 test("a whole hour: values at the pointer and by keyboard, a gap, marks, and a member without history", async () => {
   const answer = await report();
   const last = Math.floor(began / 10) * 10;
