@@ -260,6 +260,21 @@ func TestQueue(t *testing.T) {
 	require.Len(t, sent.Kvs, 2)
 }
 
+func TestQueueWithAFailingTask(t *testing.T) {
+	t.Parallel()
+	s := cairntest.New(t)
+	for _, task := range []string{"mail to nobody", "mail to anna"} {
+		require.NoError(t, run(t, s, "queue", task).cmd.Wait())
+	}
+	worker := run(t, s, "queue")
+	worker.prints("released: mail to nobody")
+	worker.prints("released: mail to nobody")
+	worker.prints("given up: mail to nobody")
+	failed, err := s.Client().Get(t.Context(), "failed/", client.WithPrefix())
+	require.NoError(t, err)
+	require.Len(t, failed.Kvs, 1)
+}
+
 func TestHeartbeat(t *testing.T) {
 	t.Parallel()
 	s := cairntest.New(t)

@@ -1,5 +1,5 @@
 // Package queue hands out tasks to processes. A task stays in the queue until somebody has done it:
-// if a process dies, another one gets its task.
+// if a process dies, another one gets its task. A process gives a failed task back with Release.
 //
 // The items are those of recipe.Queue. But that one does not know who works on an item, so do not
 // take items with both.
@@ -24,7 +24,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire/paging"
 )
 
-// ErrTaken is returned by Task.Done if another process has the task, or has done it.
+// ErrTaken is returned by Task.Done and Task.Release if this process no longer has the task.
+// Another one may have it, or may have done it.
 var ErrTaken = errors.New("another process has the task")
 
 const firstTasks = 10 // read to find one that is free
@@ -45,6 +46,9 @@ type Queue struct {
 type Task struct {
 	ID    string
 	Value string
+	// Failures is how often workers have called Release for this task. Any other write to its key
+	// counts, too. The death of a worker does not.
+	Failures int
 
 	q     Queue
 	key   string
@@ -65,8 +69,8 @@ func (q Queue) Add(ctx context.Context, value string) error {
 }
 
 // Tasks hands out tasks in the order of the times at which they were added, and waits for new ones.
-// A task that is not Done when the loop goes on is kept from others until the loop ends. Use one
-// loop for each worker.
+// A task that is not Done when the loop goes on is kept from others until the loop ends, unless
+// you Release it. Use one loop for each worker.
 //
 // If the worker is paused or cut off for longer than the TTL, others can take its tasks, and the
 // loop goes on with a new lease.
@@ -157,7 +161,7 @@ func (q Queue) takeIfFree(ctx context.Context, lease client.LeaseID) (_ *Task, r
 				from = prefix + nestedTask.ReplaceAllString(id, "/:") // after all digits
 			} else if !taken[id] {
 				t := &Task{ID: id, Value: string(kv.Value), q: q, key: string(kv.Key),
-					claim: q.Name + claims + id}
+					claim: q.Name + claims + id, Failures: int(kv.Version) - 1}
 				if t, err = t.tryClaim(ctx, lease); t != nil || err != nil {
 					return t, 0, err
 				}
@@ -174,7 +178,7 @@ func (q Queue) takeIfFree(ctx context.Context, lease client.LeaseID) (_ *Task, r
 func (t *Task) tryClaim(ctx context.Context, lease client.LeaseID) (*Task, error) {
 	for {
 		resp, err := t.q.Client.Txn(ctx).
-			If(client.Compare(client.Version(t.key), ">", 0),
+			If(client.Compare(client.Version(t.key), "=", t.Failures+1),
 				client.Compare(client.Version(t.claim), "=", 0)).
 			Then(client.OpPut(t.claim, "", client.WithLease(lease))).
 			Else(client.OpGet(t.claim)).Commit()
@@ -189,9 +193,9 @@ func (t *Task) tryClaim(ctx context.Context, lease client.LeaseID) (*Task, error
 			if len(kvs) == 0 || kvs[0].Lease != int64(lease) {
 				return nil, nil
 			}
-			rev = kvs[0].CreateRevision
+			rev = kvs[0].ModRevision
 		}
-		t.guard = client.Compare(client.CreateRevision(t.claim), "=", rev)
+		t.guard = client.Compare(client.ModRevision(t.claim), "=", rev)
 		return t, nil
 	}
 }
@@ -223,6 +227,11 @@ func (q Queue) awaitChange(ctx context.Context, rev int64) error {
 // is ErrTaken.
 func (t *Task) Done(ctx context.Context, ops ...client.Op) error {
 	ops = append([]client.Op{client.OpDelete(t.key), client.OpDelete(t.claim)}, ops...)
+	return t.commit(ctx, ops...)
+}
+
+// commit carries out ops if this process still has the task.
+func (t *Task) commit(ctx context.Context, ops ...client.Op) error {
 	resp, err := t.q.Client.Txn(ctx).If(t.guard).Then(ops...).Commit()
 	if err == nil && !resp.Succeeded {
 		return ErrTaken

@@ -12,6 +12,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
@@ -39,6 +40,15 @@ func main() {
 	}
 }
 
+// send stands for the real work.
+func send(mail string) error {
+	time.Sleep(time.Second)
+	if strings.HasSuffix(mail, "nobody") {
+		return errors.New("no such address")
+	}
+	return nil
+}
+
 // docs:begin work
 
 // work takes the oldest task, does it, and stores its result. If the process dies in the middle,
@@ -49,16 +59,28 @@ func work(ctx context.Context, mails queue.Queue) error {
 			return err
 		}
 		fmt.Println("working on", task.Value)
-		time.Sleep(time.Second)
-		// The task ends and its result appears in one step, so there is one result.
-		err := task.Done(ctx, client.OpPut("sent/"+task.ID, task.Value))
+		failure := send(task.Value)
+
+		outcome := "done:"
+		switch {
+		case failure == nil:
+			// The task ends and its result appears in one step, so there is one result.
+			err = task.Done(ctx, client.OpPut("sent/"+task.ID, task.Value))
+		case task.Failures < 2:
+			outcome = "released:"
+			err = task.Release(ctx) // after a pause, any worker gets it again
+		default:
+			outcome = "given up:"
+			err = task.Done(ctx, client.OpPut("failed/"+task.ID, task.Value))
+		}
+
 		if errors.Is(err, queue.ErrTaken) {
-			continue // this process was slow, and another one has done it
+			continue // this process was slow, and has lost the task
 		}
 		if err != nil {
 			return err
 		}
-		fmt.Println("done:", task.Value)
+		fmt.Println(outcome, task.Value)
 	}
 	return nil
 }

@@ -1,0 +1,53 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/internal/ttl"
+)
+
+const (
+	firstBackoff   = 2 * time.Second // the shortest lease of a server with default timeouts
+	longestBackoff = 5 * time.Minute
+)
+
+// Release gives back a task that has failed, and does not wait. The workers go on with other tasks.
+// After 2 s, any of them gets this one again, with the same ID. That pause doubles with each
+// failure, up to 5 minutes. To give a task up after some Failures, call Done instead.
+//
+// If this process no longer has the task, nothing happens and the error is ErrTaken. After another
+// error, it may still have it: call Release again, or leave the loop.
+func (t *Task) Release(ctx context.Context) error {
+	// The version of the task counts its failures, so Done has no further key to delete.
+	// An operator may have deleted the task.
+	count := client.OpTxn([]client.Cmp{client.Compare(client.Version(t.key), ">", 0)},
+		[]client.Op{client.OpPut(t.key, "", client.WithIgnoreValue(), client.WithIgnoreLease())},
+		nil)
+
+	for doublings := t.Failures; ; doublings++ {
+		// The claim moves to a lease that nobody renews. To each worker, also one without Release,
+		// the pause thus looks like the claim of a dead process, and needs no clock.
+		pause, err := t.q.Client.Grant(ctx, ttl.Seconds(backoff(doublings)))
+		if err != nil {
+			return err
+		}
+
+		err = t.commit(ctx, count, client.OpPut(t.claim, "", client.WithLease(pause.ID)))
+		if !errors.Is(err, rpctypes.ErrLeaseNotFound) { // else the call took longer than the pause
+			return err
+		}
+	}
+}
+
+func backoff(doublings int) time.Duration {
+	pause := firstBackoff
+	for ; doublings > 0 && pause < longestBackoff; doublings-- {
+		pause *= 2
+	}
+	return min(pause, longestBackoff)
+}
