@@ -73,11 +73,11 @@ func TestCommandsOfTheQuickStart(t *testing.T) {
 // The reader of these pages has a server that runs.
 func TestCommandsOfGuides(t *testing.T) {
 	t.Parallel()
-	guides := []string{"guide/restore.md", "guide/proxy.md", "guide/languages.md",
+	guides := []string{"guide/proxy.md", "guide/v2.md",
 		"guide/concepts.md", "zh/guide/ctl2.md"}
 	recipes, err := filepath.Glob("cookbook/[a-z]*.md") // the Chinese ones have the same commands
 	require.NoError(t, err)
-	require.Len(t, recipes, 10)
+	require.Len(t, recipes, 9)
 	for _, page := range append(guides, recipes...) {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
