@@ -21,7 +21,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
-// Metrics has the counters of calls under the names that dashboards for etcd use. All combinations of labels exist from the start.
+// Metrics has the counters of calls under the names that dashboards for etcd use.
+// All combinations of labels exist from the start.
 type Metrics struct {
 	// CountReads gets the operations that do not go through the log. Set it before New.
 	CountReads func(machine.OpCounts)
