@@ -16,7 +16,7 @@ import (
 
 // foreignFlags lists, by page, the flags of other programs and the examples of wrong flags.
 var foreignFlags = map[string]string{
-	"CONTRIBUTING.md": "watch resume",
+	"CONTRIBUTING.md": "watch fresh",
 	"from-etcd.md":    "etcd-servers",
 	"go-client.md":    "include",
 	"v2-etcdctl.md":   "x",
