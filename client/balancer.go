@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // gRPC's own choice of a connection knows only whether it is open. This one distributes the calls
@@ -176,7 +178,7 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	}
 	chosen := p.choose(p.next.Add(1))
 	return balancer.PickResult{SubConn: chosen.SubConn,
-		Done: p.servers.begin(chosen.server, isStream(info.FullMethodName))}, nil
+		Done: p.servers.begin(chosen.server, methods.Of(info.FullMethodName).Shape.Streams())}, nil
 }
 
 // choose returns the connection for the call with this number. There must be one that is ready.

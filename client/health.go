@@ -433,12 +433,3 @@ func (c *Client) Health() []EndpointHealth {
 	}
 	return out
 }
-
-// isStream reports whether a method may stay open without an answer.
-func isStream(method string) bool {
-	switch shortMethod(method) {
-	case "Watch/Watch", "Lease/LeaseKeepAlive", "Maintenance/Snapshot", "KV/RangeStream":
-		return true
-	}
-	return false
-}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
 
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
@@ -35,42 +36,10 @@ import (
 // After each round over all endpoints, the client waits, twice as long each time. The number of
 // attempts is limited.
 
-// repeatable lists the calls that may be executed twice without harm, by the
-// last part of their method name. LeaseGrant is among them as etcd's client has
-// it: a second grant leaves at worst a lease that expires by itself.
-var repeatable = map[string]bool{
-	"KV/Range":               true,
-	"Lease/LeaseGrant":       true,
-	"Lease/LeaseRevoke":      true,
-	"Lease/LeaseTimeToLive":  true,
-	"Lease/LeaseLeases":      true,
-	"Cluster/MemberList":     true,
-	"Maintenance/Alarm":      true,
-	"Maintenance/Status":     true,
-	"Maintenance/Hash":       true,
-	"Maintenance/HashKV":     true,
-	"Maintenance/MoveLeader": true,
-	"Auth/AuthStatus":        true,
-	"Auth/UserGet":           true,
-	"Auth/UserList":          true,
-	"Auth/RoleGet":           true,
-	"Auth/RoleList":          true,
-	"Maintenance/Snapshot":   true,
-	"cairn.Limits/List":      true,
-}
-
-const methodAuthenticate = "Auth/Authenticate"
-
-// shortMethod cuts the package from a full gRPC method name.
-func shortMethod(full string) string {
-	full = strings.TrimPrefix(full, "/")
-	return strings.TrimPrefix(full, "etcdserverpb.")
-}
-
 // mayRepeat says whether a call that may already have been executed may be
 // executed again.
 func mayRepeat(method string, req any) bool {
-	if repeatable[method] {
+	if methods.Of(method).Effect.MayRepeat() {
 		return true
 	}
 	txn, ok := req.(*pb.TxnRequest)
@@ -107,7 +76,7 @@ func (c *Client) judge(
 	if ctx.Err() != nil || c.ctx.Err() != nil {
 		return giveUp
 	}
-	if c.tokens.refused(err) && method != methodAuthenticate {
+	if c.tokens.refused(err) && method != pb.Auth_Authenticate_FullMethodName {
 		return tryWithNewToken
 	}
 	if isMessage(err, rpctypes.ErrGRPCAuthOldRevision) {
@@ -168,7 +137,6 @@ func (c *Client) unaryRetry(
 		ctx, _ = c.outgoing(ctx)
 		return invoke(ctx, full, req, reply, cc, opts...)
 	}
-	method := shortMethod(full)
 	endpoints := c.endpointCount()
 	quorum := endpoints/2 + 1
 	now := full            // the method of the next attempt
@@ -213,7 +181,7 @@ func (c *Client) unaryRetry(
 		}
 		c.noteTransport(err)
 		c.logger().Debug("call failed", "method", now, "attempt", attempt, "error", err)
-		switch c.judge(ctx, method, req, err, endpoints) {
+		switch c.judge(ctx, full, req, err, endpoints) {
 		case giveUp:
 			if ctx.Err() != nil || c.ctx.Err() != nil {
 				return callError(err, unknown)

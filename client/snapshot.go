@@ -67,7 +67,7 @@ func (m *maintenance) openSnapshot(
 			return nil, nil, err
 		}
 		endpoints := m.c.endpointCount()
-		switch m.c.judge(ctx, "Maintenance/Snapshot", nil, err, endpoints) {
+		switch m.c.judge(ctx, pb.Maintenance_Snapshot_FullMethodName, nil, err, endpoints) {
 		case giveUp:
 			return nil, nil, err
 		case tryWithNewToken:

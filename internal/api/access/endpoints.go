@@ -4,52 +4,32 @@ import (
 	"net/http"
 	"strings"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
-// Permission says who may use an endpoint while authentication is on.
-type Permission uint8
-
-// An endpoint without a row in the tables below has the zero Permission, which rejects every
-// caller.
-const (
-	// Anyone accepts callers without credentials.
-	Anyone Permission = iota + 1
-	// AnyUser accepts every user with a valid token, password or certificate.
-	AnyUser
-	// Keys accepts users with permissions for the keys of the request. The handler knows the keys
-	// and checks the permissions.
-	Keys
-	// Owner accepts the user whose data the request asks for, and administrators. The handler knows
-	// the owner and checks the caller.
-	Owner
-	// Administrator accepts users with the role root.
-	Administrator
-	// V3Administrator is like Administrator, but does not accept users of the v2 API.
-	V3Administrator
-	// Gateway leaves the check to the gRPC method that the page calls.
-	Gateway
-	// Member accepts other members of the cluster. If the cluster has a secret, the caller has
-	// proved that it knows the secret.
-	Member
-	// Certified accepts a page of this member in a browser whose certificate names a user of the
-	// v3 API. It accepts nobody while authentication is off.
-	Certified
+// Pages have the same permissions and rates as the methods of gRPC.
+type (
+	Permission = methods.Permission
+	Rate       = methods.Rate
 )
 
-// Rate says how a call counts for the limits of operations per second.
-type Rate uint8
-
-// Rates of endpoints.
+// Package methods describes these values.
 const (
-	Unlimited Rate = iota + 1
-	Reads
-	Writes
-	// Operations counts each operation of a transaction as a read or as a write.
-	Operations
+	Anyone          = methods.Anyone
+	AnyUser         = methods.AnyUser
+	Keys            = methods.Keys
+	Owner           = methods.Owner
+	Administrator   = methods.Administrator
+	V3Administrator = methods.V3Administrator
+	Gateway         = methods.Gateway
+	Member          = methods.Member
+	Certified       = methods.Certified
+
+	Unlimited  = methods.Unlimited
+	Reads      = methods.Reads
+	Writes     = methods.Writes
+	Operations = methods.Operations
 )
 
 // Endpoint is one method of gRPC, or one method of a page.
@@ -92,94 +72,20 @@ const (
 	ListAlarms = "/etcdserverpb.Maintenance/Alarm GET"
 )
 
-// Methods has the endpoint of each method of gRPC.
-var Methods = map[string]Endpoint{
-	pb.KV_Range_FullMethodName:       {Keys, Reads, audit.Read},
-	pb.KV_RangeStream_FullMethodName: {Keys, Reads, audit.Read},
-	pb.KV_Put_FullMethodName:         {Keys, Writes, audit.Write},
-	pb.KV_DeleteRange_FullMethodName: {Keys, Writes, audit.Write},
-	pb.KV_Txn_FullMethodName:         {Keys, Operations, audit.Write},
-	RepeatPutMethod:                  {Keys, Writes, audit.Write},
-	RepeatDeleteMethod:               {Keys, Writes, audit.Write},
-	RepeatTxnMethod:                  {Keys, Operations, audit.Write},
-	CallStreamMethod:                 {AnyUser, Unlimited, audit.None},
-	pb.KV_Compact_FullMethodName:     {Administrator, Unlimited, audit.Write},
-	pb.Watch_Watch_FullMethodName:    {Keys, Unlimited, audit.Read},
-
-	pb.Lease_LeaseGrant_FullMethodName:      {AnyUser, Writes, audit.Write},
-	pb.Lease_LeaseRevoke_FullMethodName:     {Keys, Unlimited, audit.Write},
-	pb.Lease_LeaseKeepAlive_FullMethodName:  {Keys, Unlimited, audit.Write},
-	pb.Lease_LeaseTimeToLive_FullMethodName: {AnyUser, Unlimited, audit.Read},
-	pb.Lease_LeaseLeases_FullMethodName:     {Keys, Unlimited, audit.Read},
-
-	LockMethod:     {Keys, Writes, audit.Write},
-	UnlockMethod:   {Keys, Writes, audit.Write},
-	CampaignMethod: {Keys, Writes, audit.Write},
-	ProclaimMethod: {Keys, Writes, audit.Write},
-	LeaderMethod:   {Keys, Reads, audit.Read},
-	ObserveMethod:  {Keys, Reads, audit.Read},
-	ResignMethod:   {Keys, Writes, audit.Write},
-
-	pb.Cluster_MemberList_FullMethodName:    {AnyUser, Unlimited, audit.Read},
-	pb.Cluster_MemberAdd_FullMethodName:     {Administrator, Unlimited, audit.Admin},
-	pb.Cluster_MemberRemove_FullMethodName:  {Administrator, Unlimited, audit.Admin},
-	pb.Cluster_MemberUpdate_FullMethodName:  {Administrator, Unlimited, audit.Admin},
-	pb.Cluster_MemberPromote_FullMethodName: {Administrator, Unlimited, audit.Admin},
-
-	pb.Maintenance_Status_FullMethodName:     {AnyUser, Unlimited, audit.Read},
-	ListAlarms:                               {AnyUser, Unlimited, audit.Read},
-	pb.Maintenance_Alarm_FullMethodName:      {Administrator, Unlimited, audit.Admin},
-	pb.Maintenance_Defragment_FullMethodName: {Administrator, Unlimited, audit.Admin},
-	pb.Maintenance_Hash_FullMethodName:       {Administrator, Unlimited, audit.Read},
-	pb.Maintenance_HashKV_FullMethodName:     {Administrator, Unlimited, audit.Read},
-	pb.Maintenance_Snapshot_FullMethodName:   {Administrator, Unlimited, audit.Admin},
-	pb.Maintenance_MoveLeader_FullMethodName: {Administrator, Unlimited, audit.Admin},
-	pb.Maintenance_Downgrade_FullMethodName:  {Administrator, Unlimited, audit.Admin},
-
-	pb.Auth_AuthStatus_FullMethodName:           {Anyone, Unlimited, audit.Read},
-	pb.Auth_Authenticate_FullMethodName:         {Anyone, Unlimited, audit.Admin},
-	pb.Auth_AuthEnable_FullMethodName:           {Administrator, Unlimited, audit.Admin},
-	pb.Auth_AuthDisable_FullMethodName:          {Administrator, Unlimited, audit.Admin},
-	pb.Auth_UserGet_FullMethodName:              {Owner, Unlimited, audit.Read},
-	pb.Auth_UserList_FullMethodName:             {Administrator, Unlimited, audit.Read},
-	pb.Auth_UserAdd_FullMethodName:              {Administrator, Unlimited, audit.Admin},
-	pb.Auth_UserDelete_FullMethodName:           {Administrator, Unlimited, audit.Admin},
-	pb.Auth_UserChangePassword_FullMethodName:   {Administrator, Unlimited, audit.Admin},
-	pb.Auth_UserGrantRole_FullMethodName:        {Administrator, Unlimited, audit.Admin},
-	pb.Auth_UserRevokeRole_FullMethodName:       {Administrator, Unlimited, audit.Admin},
-	pb.Auth_RoleGet_FullMethodName:              {Owner, Unlimited, audit.Read},
-	pb.Auth_RoleList_FullMethodName:             {Administrator, Unlimited, audit.Read},
-	pb.Auth_RoleAdd_FullMethodName:              {Administrator, Unlimited, audit.Admin},
-	pb.Auth_RoleDelete_FullMethodName:           {Administrator, Unlimited, audit.Admin},
-	pb.Auth_RoleGrantPermission_FullMethodName:  {Administrator, Unlimited, audit.Admin},
-	pb.Auth_RoleRevokePermission_FullMethodName: {Administrator, Unlimited, audit.Admin},
-
-	SetLimitMethod:    {Administrator, Unlimited, audit.Admin},
-	RemoveLimitMethod: {Administrator, Unlimited, audit.Admin},
-	ListLimitsMethod:  {Administrator, Unlimited, audit.Read},
-	HealMethod:        {Administrator, Unlimited, audit.Admin},
-
-	inspectpb.Inspect_Cluster_FullMethodName:  {AnyUser, Unlimited, audit.None},
-	inspectpb.Inspect_Tree_FullMethodName:     {Keys, Reads, audit.Read},
-	inspectpb.Inspect_Keys_FullMethodName:     {Keys, Reads, audit.Read},
-	inspectpb.Inspect_Search_FullMethodName:   {Keys, Reads, audit.Read},
-	inspectpb.Inspect_History_FullMethodName:  {Keys, Reads, audit.Read},
-	inspectpb.Inspect_Watchers_FullMethodName: {Keys, Unlimited, audit.Read},
-	inspectpb.Inspect_Leases_FullMethodName:   {AnyUser, Unlimited, audit.Read},
-	inspectpb.Inspect_Events_FullMethodName:   {Keys, Unlimited, audit.Read},
-	inspectpb.Inspect_Access_FullMethodName:   {Owner, Unlimited, audit.Read},
-	inspectpb.Inspect_Audit_FullMethodName:    {Administrator, Unlimited, audit.Read},
-
-	inspectpb.Coordination_Locks_FullMethodName:    {Keys, Reads, audit.Read},
-	inspectpb.Coordination_Services_FullMethodName: {Keys, Reads, audit.Read},
-
-	inspectpb.Past_Changes_FullMethodName:  {Keys, Reads, audit.Read},
-	inspectpb.Past_Revision_FullMethodName: {Keys, Reads, audit.Read},
-
-	HealthCheckMethod: {Anyone, Unlimited, audit.Read},
-	HealthListMethod:  {Anyone, Unlimited, audit.Read},
-	HealthWatchMethod: {Anyone, Unlimited, audit.Read},
-}
+// Methods has the endpoint of each row of the table in package methods.
+var Methods = func() map[string]Endpoint {
+	classes := map[methods.Audit]audit.Class{
+		methods.Unlogged: audit.None,
+		methods.LogRead:  audit.Read,
+		methods.LogWrite: audit.Write,
+		methods.LogAdmin: audit.Admin,
+	}
+	all := map[string]Endpoint{}
+	for path, m := range methods.All() {
+		all[path] = Endpoint{m.Permission, m.Rate, classes[m.Audit]}
+	}
+	return all
+}()
 
 // anyMethod stands for all methods of HTTP.
 const anyMethod = "*"

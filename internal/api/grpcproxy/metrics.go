@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // Metrics has the metrics of etcd's proxy, and those of its gRPC
@@ -49,13 +49,14 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 // started counts the begin of a call. The caller calls done at its end.
 func (m *Metrics) started(name string) (done func(error)) {
 	kind, service, method := "unary", "unknown", "unknown"
-	if _, known := access.Methods[name]; known { // clients can invent others
+	row := methods.Of(name)
+	if row.Known() { // clients can invent others
 		service, method, _ = strings.Cut(name[1:], "/")
 	}
 	switch {
-	case streams[name].ClientStreams:
+	case row.Shape == methods.Duplex:
 		kind = "bidi_stream"
-	case streams[name].ServerStreams:
+	case row.Shape.Streams():
 		kind = "server_stream"
 	}
 	m.start.WithLabelValues(kind, service, method).Inc()

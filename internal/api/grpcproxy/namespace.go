@@ -10,6 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // namespace is a prefix that all keys have in the cluster, and none has for the clients.
@@ -104,7 +105,8 @@ func (n namespace) toCluster(method string, m *message, limit int) error {
 		return nil
 	}
 	if fs == nil {
-		if strings.HasPrefix(method, "/cairn.") { // its keys would be outside of the namespace
+		// The keys of such a method would be outside of the namespace.
+		if strings.HasPrefix(method, "/cairn.") || !methods.Of(method).Known() {
 			return status.Errorf(codes.Unimplemented,
 				"this proxy has a namespace and does not forward %s: call a member", method)
 		}

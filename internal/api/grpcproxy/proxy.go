@@ -19,14 +19,12 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // attempts limits how often a call is sent if members fail. It is a low number, because clients try
@@ -186,7 +184,7 @@ func (p *Proxy) serve(_ any, st grpc.ServerStream) error {
 	began := time.Now()
 	ctx, cancel := context.WithCancel(st.Context())
 	defer cancel()
-	unlimited := streams[name].ServerStreams
+	unlimited := methods.Of(name).Shape.Streams()
 	if unlimited {
 		defer context.AfterFunc(p.ctx, cancel)()
 	}
@@ -213,8 +211,7 @@ func (p *Proxy) call(ctx context.Context, name string, st grpc.ServerStream) err
 	if name == access.CallStreamMethod {
 		return errNoCallStream
 	}
-	if p.cfg.ReadOnly && access.Methods[name].Audit != audit.Read &&
-		name != pb.Auth_Authenticate_FullMethodName {
+	if p.cfg.ReadOnly && !methods.Of(name).Effect.OnlyReads() {
 		return errReadOnly
 	}
 	switch {
@@ -235,25 +232,11 @@ func (p *Proxy) call(ctx context.Context, name string, st grpc.ServerStream) err
 		return err
 	}
 	awaitMember(ctx, c.ActiveConnection())
-	if streams[name].ServerStreams {
+	if methods.Of(name).Shape.Streams() {
 		return p.forwardStream(ctx, c, name, req, st)
 	}
 	return p.forwardUnary(ctx, c, name, req, st)
 }
-
-// streams has the methods with many responses.
-var streams = func() map[string]grpc.StreamDesc {
-	// etcd's API module does not describe elections.
-	all := map[string]grpc.StreamDesc{access.ObserveMethod: {ServerStreams: true}}
-	for _, d := range []*grpc.ServiceDesc{&pb.KV_ServiceDesc, &pb.Watch_ServiceDesc,
-		&pb.Lease_ServiceDesc, &pb.Cluster_ServiceDesc, &pb.Maintenance_ServiceDesc,
-		&pb.Auth_ServiceDesc, &grpc_health_v1.Health_ServiceDesc, &inspectpb.Inspect_ServiceDesc} {
-		for _, s := range d.Streams {
-			all["/"+d.ServiceName+"/"+s.StreamName] = s
-		}
-	}
-	return all
-}()
 
 // isHealthy returns why the cluster does not answer, or nil.
 func (p *Proxy) isHealthy(ctx context.Context) error {

@@ -2,18 +2,18 @@ package v3
 
 import (
 	"context"
-	"strings"
 	"unicode/utf8"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // The checks of the interceptor, in the order in which it makes them.
@@ -26,11 +26,6 @@ const (
 	// A decoded request takes decodedFactor times its size, with its command for the log.
 	decodedFactor = 3
 )
-
-// waitsForLock reports whether a unary call may wait for as long as its client does.
-func waitsForLock(method string) bool {
-	return method == access.LockMethod || method == access.CampaignMethod
-}
 
 // requestSize returns the size of a request as it came.
 func requestSize(req any) int {
@@ -68,7 +63,7 @@ func (g *interceptor) takeMemory(ctx context.Context, method string, req any) (r
 		return nil, nil
 	case g.View().Auth.Enabled && g.checkCaller(ctx, g.cfg.Metrics.method(method), req) != nil:
 		return nil, nil // begin refuses the call, without a wait for memory
-	case waitsForLock(method):
+	case methods.Of(method).Shape == methods.Waits:
 		return g.takeToWait(n)
 	}
 	if _, gateway := access.Source(ctx); gateway {
@@ -85,7 +80,8 @@ func (g *interceptor) takeMemory(ctx context.Context, method string, req any) (r
 
 // admit checks whether this member serves the method now.
 func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics) error {
-	if err := g.checkMethodServed(method); err != nil {
+	err := g.checkMethodServed(m.row)
+	if err != nil {
 		// Clients have the endpoint of a member that is being replaced. After the error of a
 		// learner, etcd's client retries a call at another member, but gives up a stream for good.
 		// With a password, each stream begins with a login.
@@ -100,7 +96,7 @@ func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics
 	}
 	v := g.View()
 	corrupt := len(v.Alarms) > 0 && v.Corrupt(g.MemberID()) || g.cfg.Health.Verdict().Quarantined
-	if corrupt && !servedWhenCorrupt(method) {
+	if corrupt && !m.row.ServedBy.Has(methods.Corrupt) {
 		return wire.ErrCorrupt
 	}
 	version := "unknown"
@@ -118,21 +114,22 @@ func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics
 }
 
 // checkMethodServed applies checkServing to the method, or the part of it that the method needs.
-func (g *interceptor) checkMethodServed(method string) error {
-	switch method {
-	case pb.Maintenance_Status_FullMethodName:
-		return nil
-	case pb.KV_Range_FullMethodName:
-		if g.expectsUsers && !g.View().Auth.Enabled {
-			return g.checkReady()
-		}
-		return nil // the handler calls checkServing when it has parsed the request
-	case access.HealthCheckMethod, access.HealthListMethod, access.HealthWatchMethod:
-		return g.checkLearner()
-	case pb.Maintenance_Snapshot_FullMethodName:
-		return g.checkReady()
+func (g *interceptor) checkMethodServed(m methods.Method) error {
+	if !m.Known() {
+		return status.Error(codes.Unimplemented, "cairn: the table of methods lacks this method")
 	}
-	return g.checkServing()
+
+	unprotected := m.Permission == access.Keys && g.expectsUsers && !g.View().Auth.Enabled
+	if unprotected || !m.ServedBy.Has(methods.Starting) {
+		err := g.checkReady()
+		if err != nil {
+			return err
+		}
+	}
+	if m.ServedBy.Has(methods.Learner) {
+		return nil
+	}
+	return g.checkLearner()
 }
 
 // ExpectUsers says that the member turns authentication on before it is ready. Until then, it also
@@ -164,16 +161,6 @@ func (s *service) checkLearner() error {
 	return nil
 }
 
-// servedWhenCorrupt reports whether a member serves the method although its data is corrupt: the
-// method is about the member, not about the data.
-func servedWhenCorrupt(method string) bool {
-	return strings.HasPrefix(method, "/etcdserverpb.Maintenance/") &&
-		method != pb.Maintenance_Snapshot_FullMethodName ||
-		strings.HasPrefix(method, "/etcdserverpb.Cluster/") ||
-		strings.HasPrefix(method, "/cairn.Limits/") || method == access.HealMethod ||
-		method == inspectpb.Inspect_Cluster_FullMethodName
-}
-
 func needsLeader(ctx context.Context) bool {
 	vs := rpc.Metadata(ctx, "hasleader")
 	return len(vs) > 0 && vs[0] == "true"
@@ -182,7 +169,7 @@ func needsLeader(ctx context.Context) bool {
 // checkCaller returns an error if the caller does not have the permission that the table of
 // endpoints names for the method.
 func (g *interceptor) checkCaller(ctx context.Context, m *methodMetrics, req any) error {
-	permission := m.endpoint.Permission
+	permission := m.row.Permission
 	switch q := req.(type) {
 	case *raw:
 		if len(q.b) > maxUncounted && permission == access.Keys {

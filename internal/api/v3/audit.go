@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // audited is a call that the audit log may want a record of.
@@ -63,8 +64,9 @@ func (a *audited) first(m any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.describe(&a.rec, m)
-	switch a.rec.Method {
-	case pb.Lease_LeaseKeepAlive_FullMethodName, access.ObserveMethod, access.HealthWatchMethod:
+	shape := methods.Of(a.rec.Method).Shape
+	lasts := shape == methods.Feed || shape == methods.Duplex
+	if lasts && a.rec.Method != pb.Watch_Watch_FullMethodName { // see watchRequest
 		a.told = true
 		a.write(codes.OK, "", false)
 	}

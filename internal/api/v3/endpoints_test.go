@@ -23,6 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -140,11 +141,14 @@ func TestEveryMethodHasARow(t *testing.T) {
 		for _, m := range info.Methods {
 			name := "/" + service + "/" + m.Name
 			registered[name] = true
-			require.Contains(t, access.Methods, name, "add the method to internal/api/access/endpoints.go")
+			row := methods.Of(name)
+			require.True(t, row.Known(), "add %s to internal/wire/methods/table.go", name)
+			require.Equal(t, m.IsServerStream, row.Shape.Streams(), name)
+			require.Equal(t, m.IsClientStream, row.Shape == methods.Duplex, name)
 		}
 	}
 	for name := range access.Methods {
-		require.True(t, registered[name], "%s is not served: remove it from internal/api/access/endpoints.go", name)
+		require.True(t, registered[name], "%s is not served: remove its row", name)
 	}
 }
 

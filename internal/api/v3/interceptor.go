@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -15,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // interceptor runs before and after the handler of every call (v3-grpc.md section 3): it checks the
@@ -120,9 +120,9 @@ func (g *interceptor) handle(ctx context.Context, c *unaryCall, handler grpc.Una
 	switch err := g.checkCaller(ctx, c.m, c.req); {
 	case err != nil:
 		return nil, err
-	case waitsForLock(method):
+	case c.m.row.Shape == methods.Waits:
 		return g.callThatWaits(ctx, c.req, handler)
-	case isListing(method, c.req):
+	case isListing(c.m.row, c.req):
 		return g.list(ctx, c.req, handler)
 	}
 	return handler(ctx, c.req)
@@ -179,9 +179,9 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 		err = g.admit(call, info.FullMethod, m)
 	}
 	if err == nil {
-		err = g.access.Check(call, m.endpoint.Permission)
+		err = g.access.Check(call, m.row.Permission)
 	}
-	if err == nil && m.endpoint.Permission != access.Anyone && g.isAnonymous(call) {
+	if err == nil && m.row.Permission != access.Anyone && g.isAnonymous(call) {
 		if leave, ok := g.enterAnonymous(call); ok {
 			defer leave()
 		} else {
@@ -193,7 +193,7 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 			counted := &countedStream{ServerStream: st, m: m, ctx: ctx, audited: a}
 			if info.IsClientStream {
 				counted.call = call
-			} else if info.FullMethod != pb.KV_RangeStream_FullMethodName {
+			} else if m.row.Shape != methods.Parts {
 				counted.waits = g
 			}
 			if _, gateway := access.Source(ctx); gateway {

@@ -2,34 +2,22 @@ package v3
 
 import (
 	"context"
-	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
-	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // isListing reports whether a handler may build a large response without a reservation.
-func isListing(method string, req any) bool {
-	switch q := req.(type) {
-	case *raw:
-		return method == access.LeaderMethod || method == access.ListLimitsMethod
-	case *pb.LeaseTimeToLiveRequest:
-		return q.Keys
-	case *pb.LeaseLeasesRequest, *pb.AuthUserListRequest, *pb.AuthUserGetRequest,
-		*pb.AuthRoleListRequest, *pb.AuthRoleGetRequest:
-		return true
-	case *inspectpb.GroupsRequest, *inspectpb.ChangesRequest:
-		return true
-	case *inspectpb.ClusterRequest: // its callers share one report
+func isListing(m methods.Method, req any) bool {
+	if q, ok := req.(*pb.LeaseTimeToLiveRequest); ok && !q.Keys {
 		return false
 	}
-	return strings.HasPrefix(method[1:], inspectpb.Inspect_ServiceDesc.ServiceName)
+	return m.Shape == methods.Listing
 }
 
 // list runs the handler of a listing. Only a few run at once, and each keeps its place until its

@@ -14,11 +14,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/overload"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // Metrics has the counters of calls under the names that dashboards for etcd use.
@@ -72,7 +72,7 @@ type clientKey struct {
 }
 
 type methodMetrics struct {
-	endpoint access.Endpoint
+	row      methods.Method
 	unary    bool
 	started  prometheus.Counter
 	received prometheus.Counter
@@ -246,7 +246,7 @@ func kindOf(mi grpc.MethodInfo) string {
 }
 
 func (m *Metrics) make(kind, service, method string) *methodMetrics {
-	mm := &methodMetrics{endpoint: access.Methods["/"+service+"/"+method], unary: kind == "unary",
+	mm := &methodMetrics{row: methods.Of("/" + service + "/" + method), unary: kind == "unary",
 		started:  m.started.WithLabelValues(kind, service, method),
 		received: m.received.WithLabelValues(kind, service, method),
 		sent:     m.sent.WithLabelValues(kind, service, method)}

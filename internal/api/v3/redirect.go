@@ -4,7 +4,6 @@ import (
 	"context"
 	"hash/maphash"
 	"maps"
-	"strings"
 	"sync"
 	"time"
 
@@ -17,8 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/internal/wire/callstream"
-	"github.com/cairn-kv/cairn/internal/wire/requestid"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // A sick member refuses single calls, and keeps its port open. A client with other endpoints
@@ -62,7 +60,8 @@ func CallerOf(ctx context.Context) wire.Caller {
 	if c, ok := ctx.Value(wire.CallerKey{}).(wire.Caller); ok {
 		return c
 	}
-	if method, _ := grpc.Method(ctx); retries(ctx) && hasOneStep(method) {
+	method, _ := grpc.Method(ctx)
+	if retries(ctx) && methods.Of(method).Redirect == methods.OneStep {
 		return wire.CallerRetries
 	}
 	return wire.CallerStays
@@ -70,23 +69,6 @@ func CallerOf(ctx context.Context) wire.Caller {
 
 // retries reports whether a call comes from etcd's Go client, or from cairn's.
 func retries(ctx context.Context) bool { return len(rpc.Metadata(ctx, "client-api-version")) > 0 }
-
-// hasOneStep reports whether a unary method has had no effect if one of its reads or writes is
-// refused.
-func hasOneStep(method string) bool {
-	switch service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/"); service {
-	case "etcdserverpb.KV", "etcdserverpb.Lease", "etcdserverpb.Auth", callstream.Service,
-		requestid.Service:
-		return method != pb.KV_RangeStream_FullMethodName &&
-			method != pb.Lease_LeaseKeepAlive_FullMethodName
-	}
-	return method == pb.Cluster_MemberList_FullMethodName
-}
-
-// isLockMethod reports whether a method has several steps that all need a quorum.
-func isLockMethod(method string) bool {
-	return strings.HasPrefix(method, "/v3lockpb.") || strings.HasPrefix(method, "/v3electionpb.")
-}
 
 // callKey is the same for all attempts of a call. They may use several connections.
 type callKey struct {
@@ -185,8 +167,9 @@ func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 	handler grpc.UnaryHandler) (any, error) {
 	h, changed := g.cfg.Health.Health()
 	method := c.info.FullMethod
-	if h.Stage == wire.StageWell && !g.cfg.Health.DiskFull() || !retries(c.ctx) ||
-		!hasOneStep(method) && !isLockMethod(method) {
+	well := h.Stage == wire.StageWell && !g.cfg.Health.DiskFull()
+	redirects := c.m.row.Redirect == methods.OneStep || c.m.row.Redirect == methods.Upfront
+	if well || !redirects || !retries(c.ctx) {
 		return g.handle(ctx, c, handler)
 	}
 	key := keyOf(ctx, method, c.req)
@@ -220,8 +203,11 @@ func (g *interceptor) tryWhileSick(ctx context.Context, c *unaryCall, handler gr
 		return g.handle(ctx, c, handler)
 	}
 	method := c.info.FullMethod
-	if isLockMethod(method) || needsLeader(c.ctx) && g.Leader() == 0 || g.missesLogin(ctx) ||
-		h.Cause == wire.CauseCorrupt && !servedWhenCorrupt(method) {
+	switch {
+	case c.m.row.Redirect == methods.Upfront,
+		needsLeader(c.ctx) && g.Leader() == 0,
+		g.missesLogin(ctx),
+		h.Cause == wire.CauseCorrupt && !c.m.row.ServedBy.Has(methods.Corrupt):
 		return nil, wire.Redirect(h.Cause.Text())
 	}
 	resp, err := g.handle(ctx, c, handler)

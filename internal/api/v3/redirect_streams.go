@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // progressWithin is the time that a watch gets to send its revision before it ends.
@@ -72,7 +73,7 @@ func (s streamKind) patience(h wire.Health, electionTimeout, ttl time.Duration) 
 // streamKindOf returns false for a method whose streams never move.
 func streamKindOf(ctx context.Context, method string) (_ streamKind, movable bool) {
 	keepAlive := method == pb.Lease_LeaseKeepAlive_FullMethodName
-	if !keepAlive && method != pb.Watch_Watch_FullMethodName {
+	if methods.Of(method).Redirect != methods.Moves {
 		return streamKind{}, false
 	}
 	asks := len(rpc.Metadata(ctx, strings.ToLower(wire.RetryHeader))) > 0
