@@ -82,18 +82,22 @@ func (m *migration) run() error {
 	if err := m.awaitLinks(m.look); err != nil {
 		return err
 	}
+	// A new member copies the leader, so a difference between the etcds has to show before that.
+	// And an earlier run may have ended before its comparison.
+	err := m.sameData(m.compareAll)
+	changesNothing := m.checkOnly || len(old) == 0
 	switch {
+	case errors.Is(err, errNeedsRoot) && changesNothing:
+		m.say("The check has found no obstacle, but it has not compared the data: %v.", err)
+		return nil
+	case err != nil:
+		return err
 	case len(old) == 0:
 		m.say("All members run cairn.")
 		m.sayUpgrade(visits)
 		return nil
 	case m.checkOnly:
 		return m.prove(old)
-	}
-	if len(old) < len(visits) { // an earlier run may have ended before its comparison
-		if err := m.sameData(m.compareAll); err != nil {
-			return err
-		}
 	}
 	if len(m.newcomers) > 0 {
 		return m.replaceAll(old)

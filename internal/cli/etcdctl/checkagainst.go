@@ -156,7 +156,7 @@ func (c *cursor) peek() (_ *mvccpb.KeyValue, err error) {
 func (c *cursor) skip() { c.head = nil }
 
 // cursors returns cursors at the present revisions. If both sides are the same cluster, they have
-// the same revision.
+// the same revision, unless one lacks writes.
 func (c *comparison) cursors(ctx context.Context) (out [2]*cursor, err error) {
 	var clusters [2]uint64
 	for i := range c.sides {
@@ -165,16 +165,17 @@ func (c *comparison) cursors(ctx context.Context) (out [2]*cursor, err error) {
 			return out, err
 		}
 	}
-	switch {
-	case clusters[0] != clusters[1]:
-	case c.sides[0].learner == c.sides[1].learner:
-		rev := min(out[0].rev, out[1].rev)
-		out[0].rev, out[1].rev = rev, rev
-	case c.sides[0].learner:
-		err = c.meet(ctx, out, 0)
-	default:
-		err = c.meet(ctx, out, 1)
+	if clusters[0] != clusters[1] {
+		return out, nil
 	}
+
+	for _, s := range c.sides {
+		if len(s.Endpoints()) > 1 {
+			fmt.Fprintf(c.out, "each read goes to only one of %s: to compare two members, name "+
+				"one endpoint on each side\n", s.name)
+		}
+	}
+	err = c.meet(ctx, out)
 	return out, err
 }
 

@@ -87,23 +87,29 @@ func (s *side) revision(ctx context.Context) (rev int64, cluster uint64, err err
 	return r.Header.GetRevision(), r.Header.GetClusterId(), nil
 }
 
-// meet brings the cursors of a learner and a voter to one revision. They stay apart if the learner
-// does not reach the voter in time, or is ahead of it: equal old data would hide that.
-func (c *comparison) meet(ctx context.Context, cs [2]*cursor, learner int) (err error) {
-	own, voter := cs[learner], cs[1-learner]
-	for waited := time.Duration(0); own.rev < voter.rev; waited += learnerPause {
-		if waited >= c.patience {
+// meet brings the cursors of two members to the higher of their revisions. They stay apart if the
+// other member does not reach it: equal old data would hide the writes that it lacks. A voter has
+// all earlier writes at its next read, and a learner gets some time.
+func (c *comparison) meet(ctx context.Context, cs [2]*cursor) error {
+	lower := 0
+	if cs[1].rev < cs[0].rev {
+		lower = 1
+	}
+	behind, newest := cs[lower], cs[1-lower].rev
+
+	for waited := time.Duration(0); behind.rev < newest; waited += learnerPause {
+		rev, _, err := c.sides[lower].revision(ctx)
+		if err != nil {
+			return err
+		}
+		behind.rev = min(rev, newest)
+		if behind.rev == newest || !c.sides[lower].learner || waited >= c.patience {
 			return nil
 		}
-		if err = c.sleep(ctx, learnerPause); err != nil {
-			return err
-		}
-		if own.rev, _, err = c.sides[learner].revision(ctx); err != nil {
+		err = c.sleep(ctx, learnerPause)
+		if err != nil {
 			return err
 		}
 	}
-	if voter.rev, _, err = c.sides[1-learner].revision(ctx); err == nil && own.rev <= voter.rev {
-		voter.rev = own.rev
-	}
-	return err
+	return nil
 }
