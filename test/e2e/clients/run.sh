@@ -6,45 +6,18 @@
 #   CAIRN_BIN=... test/e2e/clients/run.sh   tests another binary; etcd's own takes the same flags
 set -u
 cd "$(dirname "$0")" || exit 1
-work=$(mktemp -d)
-server=
-finish() {
-	[ -n "$server" ] && kill "$server" 2>/dev/null && wait "$server" 2>/dev/null
-	rm -rf "$work"
-}
-trap finish EXIT
-fail() {
-	echo "FAIL: $*" >&2
-	[ -f "$work/log" ] && tail -n 20 "$work/log" >&2
-	exit 1
-}
-
-binary=${CAIRN_BIN:-}
-if [ -z "$binary" ]; then
-	binary=$work/cairn
-	(cd ../../.. && CGO_ENABLED=0 go build -o "$binary" ./cmd/cairn) || fail "the server does not build"
-fi
-
-. ../../../internal/base/ports/ports.sh
-. ../../testtime/wait.sh
 . ../packages.sh
-free_port && addr=127.0.0.1:$port
-free_port && peer=127.0.0.1:$port
-"$binary" --data-dir "$work/data" --listen-client-urls "http://$addr" --advertise-client-urls "http://$addr" \
-	--listen-peer-urls "http://$peer" --initial-advertise-peer-urls "http://$peer" --initial-cluster "default=http://$peer" >"$work/log" 2>&1 &
-server=$!
-serves() {
-	kill -0 "$server" 2>/dev/null || fail "the server has ended"
-	curl -sf "http://$addr/health" >/dev/null
-}
-eventually serves || fail "the server does not serve"
+. ../../process/cluster.sh
+need jq || fail "the test needs jq"
+members 1
+work=$dir addr=${client[m1]#http://}
 
 ran=0
 drive() { # name, command...
 	local name=$1
 	shift
 	timeout "$PATIENCE" "$@" "$addr" || fail "$name got an unexpected result"
-	kill -0 "$server" 2>/dev/null || fail "$name ended the server"
+	kill -0 "${process[m1]}" 2>/dev/null || fail "$name ended the server: $(tail "$dir/m1.log")"
 	ran=$((ran + 1))
 }
 

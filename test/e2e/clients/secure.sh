@@ -9,51 +9,34 @@ if ! need openssl python3-etcd3; then
 	skip "certificates and users: openssl or python3-etcd3 is not installed"
 	exit 77
 fi
-work=$(mktemp -d)
-server=
-finish() {
-	[ -n "$server" ] && kill "$server" 2>/dev/null && wait "$server" 2>/dev/null
-	rm -rf "$work"
-}
-trap finish EXIT
-fail() {
-	echo "FAIL: $*" >&2
-	[ -f "$work/log" ] && tail -n 20 "$work/log" >&2
-	exit 1
-}
-issue() { # file, subject, lines of extensions
+. ../../process/cluster.sh
+work=$dir
+issue_rsa() { # file, subject, lines of extensions
 	openssl req -newkey rsa:2048 -nodes -keyout "$work/$1-key.pem" -subj "$2" -out "$work/$1.csr" 2>/dev/null
 	printf '%b' "$3" >"$work/$1.ext"
 	openssl x509 -req -in "$work/$1.csr" -CA "$work/ca.pem" -CAkey "$work/ca-key.pem" -CAcreateserial -days 2 -extfile "$work/$1.ext" -out "$work/$1.pem" 2>/dev/null
 }
 openssl req -x509 -newkey rsa:2048 -nodes -keyout "$work/ca-key.pem" -subj "/CN=test CA" -days 2 -out "$work/ca.pem" 2>/dev/null
-issue server "/O=cairn" "subjectAltName=IP:127.0.0.1,DNS:localhost\nextendedKeyUsage=serverAuth\n"
+issue_rsa server "/O=cairn" "subjectAltName=IP:127.0.0.1,DNS:localhost\nextendedKeyUsage=serverAuth\n"
 for name in root ann nobody; do
 	subject=/CN=$name
 	[ $name = nobody ] && subject=/O=nobody
-	issue $name "$subject" "extendedKeyUsage=clientAuth\n"
+	issue_rsa $name "$subject" "extendedKeyUsage=clientAuth\n"
 done
 openssl genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048 -out "$work/jwt.pem" 2>/dev/null
 openssl pkey -in "$work/jwt.pem" -pubout -out "$work/jwt.pub" 2>/dev/null
 
-. ../../../internal/base/ports/ports.sh
-. ../../testtime/wait.sh
-serves() {
-	kill -0 "$server" 2>/dev/null || fail "the server has ended"
-	quietly "${way[@]}" "https://$addr/health"
-}
 ctl() { "$CAIRN_BIN" ctl --endpoints "https://$addr" --cacert "$work/ca.pem" --cert "$work/nobody.pem" --key "$work/nobody-key.pem" "$@"; }
 for tokens in simple "jwt,pub-key=$work/jwt.pub,priv-key=$work/jwt.pem,sign-method=PS256,ttl=5m"; do
 	free_port && addr=127.0.0.1:$port
 	free_port && peer=127.0.0.1:$port
 	rm -rf "$work/data"
-	"$CAIRN_BIN" --data-dir "$work/data" --listen-client-urls "https://$addr" --advertise-client-urls "https://$addr" \
+	launch m1 --data-dir "$work/data" --listen-client-urls "https://$addr" --advertise-client-urls "https://$addr" \
 		--listen-peer-urls "http://$peer" --initial-advertise-peer-urls "http://$peer" --initial-cluster "default=http://$peer" \
 		--cert-file "$work/server.pem" --key-file "$work/server-key.pem" --trusted-ca-file "$work/ca.pem" --client-cert-auth \
-		--auth-token "$tokens" >"$work/log" 2>&1 &
-	server=$!
+		--auth-token "$tokens"
 	way=(curl -sS --cacert "$work/ca.pem" --cert "$work/nobody.pem" --key "$work/nobody-key.pem")
-	eventually serves || fail "the server does not serve"
+	eventually quietly "${way[@]}" "https://$addr/health" || fail "the server does not serve: $(tail "$dir/m1.log")"
 	ctl user add root:secret >/dev/null
 	ctl user grant-role root root >/dev/null
 	ctl user add ann:pass >/dev/null
@@ -72,8 +55,8 @@ for tokens in simple "jwt,pub-key=$work/jwt.pub,priv-key=$work/jwt.pem,sign-meth
 	token=$("${way[@]}" -d '{"name":"root","password":"secret"}' "https://$addr/v3/auth/authenticate" | sed 's/.*"token":"\([^"]*\)".*/\1/')
 	"${way[@]}" -H "Authorization: $token" -d "$body" "https://$addr/v3/kv/range" | grep -q aGlkZGVu || fail "the gateway rejects a valid token"
 	curl -sS --cacert "$work/ca.pem" "https://$addr/health" >/dev/null 2>&1 && fail "a client without a certificate is served"
-	kill "$server"
-	wait "$server" || fail "the server has ended with an error"
-	server=
+	kill "${process[m1]}"
+	wait "${process[m1]}" || fail "the server has ended with an error"
+	unset "process[m1]"
 	echo "tokens ${tokens%%,*}: python3-etcd3 and curl ok"
 done

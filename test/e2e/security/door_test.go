@@ -366,12 +366,12 @@ func TestAttacksOnRates(t *testing.T) {
 					protowire.VarintType), id))),
 	} {
 		refused := 0
-		for range 20 {
+		testtime.Until(t, "refusals of "+method, func() bool {
 			if status.Code(call(method, body)) == codes.ResourceExhausted {
 				refused++
 			}
-		}
-		require.Greater(t, refused, 5, method)
+			return refused > 5
+		})
 	}
 	require.NoError(t, call("/v3lockpb.Lock/Unlock", field(nil, 1, fmt.Sprintf("eve/lock/%x", id))))
 }

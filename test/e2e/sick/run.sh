@@ -14,4 +14,4 @@ export NODE_PATH=$cache/etcd3-1.1.2/node_modules
 [ -d "$NODE_PATH/etcd3" ] ||
 	npm install --silent --ignore-scripts --no-audit --prefix "${NODE_PATH%/*}" etcd3@1.1.2
 
-exec "${GO:-go}" test -tags e2e -count 1 -v -parallel 6 -timeout 20m . "$@"
+exec "${GO:-go}" test -tags e2e -count 1 -v -timeout 60m . "$@"

@@ -12,5 +12,4 @@ for tool in curl jq openssl; do
 		exit 1
 	}
 done
-# Most use cases wait most of the time, so more of them run at once than there are processors.
-"${GO:-go}" test -tags e2e . -count 1 -v -parallel 3 -timeout 30m "$@" | grep -v '^=== '
+"${GO:-go}" test -tags e2e . -count 1 -v -timeout 30m "$@" | grep -v '^=== '
