@@ -54,6 +54,7 @@ page() { # program, folder to run in, command...
 	local program=$1 dir=$2
 	shift 2
 	sed "s/localhost:2379/$addr/; s/2379/${addr##*:}/" "page/$program" >"$dir/$program" || fail "$program"
+	: >"$work/printed" # the wait may begin before the program, and would read the last one's output
 	(cd "$dir" && exec "$@" "$program") >"$work/printed" 2>&1 &
 	local pid=$!
 	has_printed() { grep -q "^app/color is now blue$" "$work/printed"; }
