@@ -67,6 +67,11 @@ storage() {
 # "go test" would pass its Go on to the test, which builds cairn and etcd.
 move() {
 	new_go test "${flags[@]}" -c -o "$tmp/move.test" ./move
+	# With -trimpath, the API server finds the certificates in its module only by these variables.
+	if [[ $(go env GOFLAGS) == *-trimpath* ]]; then
+		TEST_SRCDIR=$(go env GOMODCACHE)
+		export TEST_SRCDIR TEST_WORKSPACE=.
+	fi
 	(cd move && "$tmp/move.test" -test.v -test.timeout 20m "$@") || status=$?
 }
 
