@@ -11,8 +11,9 @@ import (
 
 // indexMemory is the part of Shared that knows whether the index fits into the memory.
 type indexMemory struct {
-	indexLimits quota.IndexLimits
-	indexLimit  atomic.Int64
+	indexLimits  quota.IndexLimits
+	indexLimit   atomic.Int64
+	reachedLimit atomic.Int64 // notes.Notes.ReachedIndexLimit
 	// The replica's own view follows only the log, and misses what a compaction frees later.
 	lastIndex atomic.Pointer[indexMeasurement]
 }
@@ -25,9 +26,11 @@ type indexMeasurement struct {
 // LoadedIndex sets the limit of the index for a database that is put into use. It reports whether
 // the index is beyond the planned limit, and has got a higher one.
 func (s *space) LoadedIndex(v *machine.View) (raised bool) {
-	loaded := v.KV.Memory().Index
-	limit := s.indexLimits.For(loaded, v.NoSpace() || s.raised.Load())
-	s.MeasuredIndex(0, 0) // that of another database must not meet the new limit
+	if !v.NoSpace() && !s.raised.Load() { // a full index has stopped nobody, as that of a learner
+		s.reachedLimit.Store(0)
+	}
+	limit := s.indexLimits.For(v.KV.Memory().Index, s.reachedLimit.Load())
+	s.lastIndex.Store(&indexMeasurement{}) // that of another database must not meet the new limit
 	s.indexLimit.Store(limit)
 	return limit != s.indexLimits.Planned
 }
@@ -35,6 +38,14 @@ func (s *space) LoadedIndex(v *machine.View) (raised bool) {
 // MeasuredIndex tells the size of the index after the compaction at the revision removed.
 func (s *indexMemory) MeasuredIndex(bytes, removed int64) {
 	s.lastIndex.Store(&indexMeasurement{bytes, removed})
+
+	index := quota.Index{Bytes: bytes, Limit: s.indexLimit.Load()}
+	switch {
+	case index.Full():
+		s.reachedLimit.Store(index.Limit)
+	case index.Ample():
+		s.reachedLimit.Store(0)
+	}
 }
 
 // Index returns the size of the index in a view, and its limit.

@@ -49,6 +49,7 @@ func newShared(cfg *Config) *Shared {
 	s.id, s.quota, s.maxRequest = cfg.ID, cfg.QuotaBytes, cfg.MaxRequestBytes
 	s.indexLimits = cfg.IndexLimits
 	s.MeasuredIndex(0, 0)
+	s.reachedLimit.Store(cfg.Notes.ReachedIndexLimit)
 	s.applyGap, s.sabotage = cmp.Or(cfg.ApplyGap, MaxApplyGap), cfg.Sabotage
 	return s
 }
@@ -58,7 +59,8 @@ func (s *Shared) Status() *Status { return s.status.Load() }
 
 // Notes returns what to store for Config.Notes. Ask for them with each measurement, and at the end.
 func (s *Shared) Notes() notes.Notes {
-	return notes.Notes{Revisions: *s.revisions.Load(), RaisedNoSpace: s.raised.Load()}
+	return notes.Notes{Revisions: *s.revisions.Load(), RaisedNoSpace: s.raised.Load(),
+		ReachedIndexLimit: s.reachedLimit.Load()}
 }
 
 // Committed is the last committed log index that this member knows of.

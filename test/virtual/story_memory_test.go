@@ -96,7 +96,13 @@ func TestAForgottenCompactionEndsInNoSpace(t *testing.T) {
 // An upgrade from a release without the limit looks the same to a member.
 func TestAMemberThatStartsWithTooLargeAnIndexStopsNoWrites(t *testing.T) {
 	shrunk := false
-	features := withLittleMemory(func(*virtual.Member) bool { return shrunk })
+	quotaBytes := int64(1 << 30)
+	features := withOptions(func(c *config.Config) {
+		c.QuotaBackendBytes = quotaBytes
+		if shrunk {
+			c.MemoryLimit = virtual.MemoryLimit
+		}
+	})
 	features.Voters = 1
 	tell(t, features, func(t *testing.T, s *story) {
 		m := s.Members[0]
@@ -109,6 +115,21 @@ func TestAMemberThatStartsWithTooLargeAnIndexStopsNoWrites(t *testing.T) {
 		time.Sleep(quota.Calm)
 		require.Empty(t, s.alarmed())
 		require.Contains(t, s.findingOf("memory").What, "can run out of memory")
+
+		// A full quota is not the fault of the index.
+		restartWithQuota := func(bytes int64) {
+			require.NoError(t, m.Stop())
+			quotaBytes = bytes
+			s.start(m)
+		}
+		restartWithQuota(smallQuota)
+		require.ErrorIs(t, s.growHistory(s.k, littleIndex/10), rpctypes.ErrNoSpace)
+		s.await("the alarm", func() bool { return len(s.alarmed()) == 1 })
+		restartWithQuota(1 << 30)
+		s.ok(s.k.AlarmDisarm(s.ctx, &clientv3.AlarmMember{}))
+		time.Sleep(quota.Calm)
+		require.Empty(t, s.alarmed())
+		s.put("k", "v")
 	})
 }
 

@@ -24,15 +24,17 @@ type IndexLimits struct {
 }
 
 // For returns the limit for a database that a member has just loaded, at its start or from a
-// snapshot. alarmed tells that the cluster is stopped by NOSPACE.
+// snapshot. stoppedAt is the limit at which its index has stopped the cluster, or 0. That stays.
 //
-// An index that is too large without an alarm comes from a release without this limit, or from
+// An index that is too large in any other case comes from a release without this limit, or from
 // members with more memory. That cluster works, and an upgrade or a new member must not stop it.
 // So the index may use the memory that is really there, and at least grow by a quarter.
-func (l IndexLimits) For(loaded int64, alarmed bool) int64 {
+func (l IndexLimits) For(loaded, stoppedAt int64) int64 {
 	switch {
-	case alarmed || !(Index{loaded, l.Planned}).Full():
+	case !(Index{loaded, l.Planned}).Full():
 		return l.Planned
+	case stoppedAt > 0:
+		return max(l.Planned, stoppedAt)
 	case l.Most == 0:
 		return 0
 	}

@@ -11,16 +11,18 @@ func TestTheLimitOfALoadedIndex(t *testing.T) {
 	for name, c := range map[string]struct {
 		limits       IndexLimits
 		loaded, want int64
-		alarmed      bool
+		stoppedAt    int64
 	}{
 		"it fits":                 {limits: IndexLimits{100, 900}, loaded: 99, want: 100},
-		"a restart at the limit":  {IndexLimits{100, 900}, 104, 100, true},
+		"a restart at the limit":  {IndexLimits{100, 900}, 104, 100, 100},
+		"at a raised limit":       {IndexLimits{100, 100}, 132, 130, 130},
+		"with more memory":        {IndexLimits{200, 900}, 104, 200, 100},
 		"the machine has more":    {limits: IndexLimits{100, 900}, loaded: 104, want: 900},
 		"the container has not":   {limits: IndexLimits{100, 100}, loaded: 104, want: 130},
 		"the machine is unknown":  {limits: IndexLimits{100, 0}, loaded: 104, want: 0},
 		"nothing at all is known": {loaded: 104, want: 0},
 	} {
-		require.Equal(t, c.want, c.limits.For(c.loaded, c.alarmed), name)
+		require.Equal(t, c.want, c.limits.For(c.loaded, c.stoppedAt), name)
 	}
 }
 

@@ -11,6 +11,9 @@ type Notes struct {
 	// RaisedNoSpace is set if the member's alarm NOSPACE comes from its full database, and not
 	// from an operator.
 	RaisedNoSpace bool `json:"raisedNoSpace,omitempty"`
+	// ReachedIndexLimit is the limit that the member's index has reached, until it has room again.
+	// Release 0.7.0 ignores it.
+	ReachedIndexLimit int64 `json:"reachedIndexLimit,omitempty"`
 }
 
 // Revision says that the keyspace had reached a revision at least so long ago.
@@ -21,5 +24,7 @@ type Revision struct {
 
 // Equal reports whether two notes say the same.
 func (n Notes) Equal(other Notes) bool {
-	return n.RaisedNoSpace == other.RaisedNoSpace && slices.Equal(n.Revisions, other.Revisions)
+	return n.RaisedNoSpace == other.RaisedNoSpace &&
+		n.ReachedIndexLimit == other.ReachedIndexLimit &&
+		slices.Equal(n.Revisions, other.Revisions)
 }
