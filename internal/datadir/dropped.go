@@ -9,7 +9,7 @@ import (
 )
 
 // droppedFile has the peer URLs of the members that a forced recovery has removed, and that have
-// not come back (docs/format/progress.md).
+// not come back, and those that the survivor had then (docs/format/progress.md).
 const (
 	droppedFile   = "dropped"
 	droppedHead   = "cairn dropped 1\n"

@@ -54,8 +54,7 @@ func (d Scanned) lockLog() (io.Closer, error) {
 	return lock, nil
 }
 
-// lockNames lets one process at a time rename what is in the data directory. It locks the directory
-// itself: that needs no file, and Windows cannot rename a directory with a locked file in it.
+// lockNames lets one process at a time rename what is in the data directory.
 func (d Dir) lockNames() (io.Closer, error) {
 	dir, p := filepath.Clean(d.Path), d.probe()
 	if p.KeepsName(d.etcdMember()) { // two containers may share only this directory
@@ -68,10 +67,14 @@ func (d Dir) lockNames() (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if lockedByOther(f) {
-		return nil, errors.Join(fmt.Errorf("cairn: %s %w", d.Path, errInUse), f.Close())
+	lock, err := lockDirectory(d.fs(), f, filepath.Join(dir, layout.NamesLock))
+	if errors.Is(err, errInUse) {
+		err = fmt.Errorf("cairn: %s %w", d.Path, err)
 	}
-	return f, nil
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return lock, nil
 }
 
 // release closes a lock, if there is one, and forgets it.

@@ -2,7 +2,11 @@
 
 package datadir
 
-import "github.com/cairn-kv/cairn/internal/storage/vfs"
+import (
+	"io"
 
-// lockedByOther locks nothing. Windows itself refuses to move what another process has open.
-func lockedByOther(vfs.File) bool { return false }
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// lockDirectory locks nothing. Windows itself refuses to move what another process has open.
+func lockDirectory(_ vfs.FS, dir vfs.File, _ string) (io.Closer, error) { return dir, nil }

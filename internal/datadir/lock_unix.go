@@ -4,13 +4,81 @@ package datadir
 
 import (
 	"errors"
+	"io"
+	"os"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
-// lockedByOther locks a directory until it is closed, if its file system can do that.
-func lockedByOther(dir vfs.File) bool {
-	return errors.Is(unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK)
+// lockDirectory keeps other cairns out of a directory, if its file system has locks. The result
+// closes dir.
+//
+// Releases up to 0.7.0 know only the lock of the directory itself. They would also take a lock file
+// that a crash has left for data. So the file is made only if the user has the directory's lock, as
+// below "flock DIR". That lock then keeps those releases out.
+func lockDirectory(fs vfs.FS, dir vfs.File, path string) (io.Closer, error) {
+	fd := int(dir.Fd())
+	err := tryLock(fd, unix.LOCK_EX)
+	switch {
+	case err == nil:
+		_, err = os.Lstat(path) // its holder may have outlived the user's lock
+		if vfs.IsNotExist(err) {
+			return dir, nil
+		}
+	case !errors.Is(err, unix.EWOULDBLOCK):
+		return dir, nil
+	case !lockedByUser(fd):
+		return nil, errInUse
+	}
+
+	file, err := fs.OpenReadWrite(path, vfs.Unspecified)
+	if err != nil {
+		return nil, err
+	}
+	err = lockNamed(int(file.Fd()), path)
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return fileLock{fs: fs, path: path, file: file, dir: dir}, nil
+}
+
+func tryLock(fd, how int) error { return unix.Flock(fd, how|unix.LOCK_NB) }
+
+// lockNamed locks an open file, unless its last holder has deleted it meanwhile.
+func lockNamed(fd int, path string) error {
+	err := tryLock(fd, unix.LOCK_EX)
+	if errors.Is(err, unix.EWOULDBLOCK) {
+		return errInUse
+	}
+	if err != nil {
+		return &os.PathError{Op: "lock", Path: path, Err: err}
+	}
+
+	var named unix.Stat_t
+	err = unix.Stat(path, &named)
+	if err != nil || !isOpenAs(&named, fd) {
+		return errInUse
+	}
+	return nil
+}
+
+func isOpenAs(file *unix.Stat_t, fd int) bool {
+	var open unix.Stat_t
+	err := unix.Fstat(fd, &open)
+	return err == nil && open.Dev == file.Dev && open.Ino == file.Ino
+}
+
+// fileLock is a held layout.NamesLock.
+type fileLock struct {
+	fs   vfs.FS
+	path string
+	file vfs.File
+	dir  vfs.File
+}
+
+func (l fileLock) Close() error {
+	_ = l.fs.Remove(l.path) // a file that stays stops nobody, and the next holder deletes it
+	return errors.Join(l.file.Close(), l.dir.Close())
 }

@@ -41,7 +41,7 @@ func (d Dir) emptyDir(dir string, keep ...string) error {
 	}
 	p := d.probe()
 	names = slices.DeleteFunc(names, func(n string) bool {
-		return n == layout.LostAndFound || slices.Contains(keep, n) ||
+		return n == layout.LostAndFound || n == layout.NamesLock || slices.Contains(keep, n) ||
 			p.IsVolume(filepath.Join(dir, n))
 	})
 	if err := p.Err(); err != nil {

@@ -12,8 +12,9 @@ const (
 	ProxyDir        = "proxy"
 	CertificatesDir = "fixtures"
 	JoiningFile     = "joining"
-	BeforeHeal      = "before-heal" // begins the name of the backup that a heal makes
-	LostAndFound    = "lost+found"  // a new file system has it
+	NamesLock       = TakenDir + ".lock" // in member/, if that keeps its name
+	BeforeHeal      = "before-heal"      // begins the name of the backup that a heal makes
+	LostAndFound    = "lost+found"       // a new file system has it
 	TmpSuffix       = ".tmp"
 	OldSuffix       = ".old" // of what --take-over=again has replaced
 )
@@ -46,6 +47,7 @@ func IsDatabase(name string) bool {
 // takes it for data, and no restore touches it. An unknown name counts as data.
 func ignorable(name string) bool {
 	return name == LostAndFound || name == CertificatesDir || isJoining(name) ||
+		name == NamesLock ||
 		strings.HasPrefix(name, TakenDir+OldSuffix) || strings.HasPrefix(name, BeforeHeal)
 }
 

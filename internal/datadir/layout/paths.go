@@ -45,9 +45,11 @@ func (p *Probe) locate(at Location) Paths {
 	return s
 }
 
+func (s Paths) defaultLog() string { return filepath.Join(s.Home, "wal") }
+
 func (p *Probe) locateLog(s Paths) string {
 	if s.LogOption == "" {
-		return filepath.Join(s.Home, "wal")
+		return s.defaultLog()
 	}
 	own := filepath.Join(s.LogOption, TakenDir)
 	if s.Taken {

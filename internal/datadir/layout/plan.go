@@ -120,6 +120,11 @@ func (s State) refuseNewMember() error {
 	if !s.HasDatabase {
 		return s.refuseInterrupted()
 	}
+	if s.HasDefaultLog {
+		return fmt.Errorf("cairn: there is no log in %s, but there is one in %s, as after a "+
+			"restore without --wal-dir: move its files to %[1]s, or start without --wal-dir",
+			s.Log, s.defaultLog())
+	}
 	return fmt.Errorf("cairn: %s has a database, but there is no log in %s: give the --wal-dir "+
 		"of the member, or use another --data-dir. Is the log lost? %s",
 		s.Home, s.Log, s.AdviceWithoutLog())

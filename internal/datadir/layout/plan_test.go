@@ -20,6 +20,7 @@ var plans = map[string][4]Action{
 	"joining fixtures/peer/cert.pem": {Create, Create, Create, Nothing},
 	"lost+found/1 before-heal-7.db":  {Create, Create, Create, Nothing},
 	"member/format member/current member/snap": {Create, Create, Refuse, Nothing},
+	"cairn.lock member/cairn.lock":             {Create, Create, Create, Nothing},
 	"unknown":                                  {Create, Refuse, Refuse, Nothing},
 	"member/unknown":                           {Create, Refuse, Refuse, Nothing},
 	member:                                     {Open, Refuse, Refuse, Nothing},

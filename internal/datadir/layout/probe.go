@@ -101,7 +101,7 @@ func (p *Probe) isVacant(dir string) bool { return p.IsDir(dir) && !p.hasData(di
 // hasData looks at some names in a directory. Vacant directories are no data: they may be volumes.
 func (p *Probe) hasData(dir string, names []string) bool {
 	return slices.ContainsFunc(names, func(n string) bool {
-		return n != LostAndFound && n != wal.UnfinishedDir && !isJoining(n) &&
+		return n != LostAndFound && n != wal.UnfinishedDir && !isJoining(n) && n != NamesLock &&
 			!p.isVacant(filepath.Join(dir, n))
 	})
 }

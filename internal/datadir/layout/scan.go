@@ -22,6 +22,8 @@ type State struct {
 	HasStandby  bool // the staging directory has the copy of a standby
 	HasProxy    bool
 	Switching   bool // a take-over in place is decided, but not complete
+	// HasDefaultLog is set if --wal-dir has no log, but the place without that option has one.
+	HasDefaultLog bool
 
 	Staging Staging
 	// HomeLink hides member/. DataLink hides that, the log or a database.
@@ -81,6 +83,7 @@ func Scan(fs vfs.FS, at Location) (State, error) {
 		p.brokenLink(filepath.Join(s.Home, FirstDatabase)))
 	s.HasHome = p.IsDir(s.Home)
 	s.HasLog = p.HasLog(s.Log)
+	s.HasDefaultLog = !s.HasLog && at.LogOption != "" && p.HasLog(s.defaultLog())
 	s.HasEtcd = p.IsFile(etcd)
 	s.HasOffer = p.Exists(filepath.Join(s.Home, OfferFile))
 	s.HasProxy = p.IsDir(proxy) && !p.Exists(filepath.Join(proxy, GuardFile))

@@ -122,3 +122,22 @@ func TestRootLeavesTheFilesToTheirOwner(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusalNamesTheLogOfARestoreWithoutWALDir(t *testing.T) {
+	t.Parallel()
+	p := start(t)
+	fill(t, p.Connect(), 5)
+	p.Stop()
+	source := p.Dir
+	p.Dir += "-new"
+	process.Background(t, process.Binary, "restore", source, "--data-dir", p.Dir,
+		"--initial-advertise-peer-urls", p.PeerURL()).AwaitSuccess(t)
+
+	restored, wanted := filepath.Join(p.Dir, "member", "wal"), filepath.Join(p.Dir, "wal")
+	refusal := p.Refusal("--wal-dir", wanted)
+	require.Contains(t, refusal, "there is one in "+restored)
+	require.Contains(t, refusal, "move its files to "+wanted)
+	require.NoError(t, os.Rename(restored, wanted))
+	p.Start("--wal-dir", wanted)
+	require.EqualValues(t, 5, p.filledKeys())
+}
