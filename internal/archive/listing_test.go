@@ -177,3 +177,28 @@ func TestAProcessSeesNewNamesWithEarlierTimes(t *testing.T) {
 		require.Len(t, bases, i+1)
 	}
 }
+
+func TestARestartedLeaderResumesWithASlowStore(t *testing.T) {
+	for name, slow := range map[string]objectstest.Fault{
+		"listings":  objectstest.Delay(18 * time.Second).On(objectstest.List),
+		"all calls": objectstest.Delay(70 * time.Second),
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, func(t *testing.T, w *world) {
+				w.Store = objects.Timed(w.store)
+				m := w.leader()
+				m.work(3)
+				m.Stop()
+				before := m.head.Load()
+
+				w.store.SetFault(slow)
+				m.start(true)
+				m.work(3)
+				pass(time.Hour)
+				require.NoError(t, m.Status().Err)
+				require.Equal(t, before.Timeline, m.timeline())
+				require.Greater(t, m.head.Load().Number, before.Number)
+			})
+		})
+	}
+}

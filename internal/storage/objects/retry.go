@@ -38,7 +38,7 @@ func (r *retrying) repeat(ctx context.Context, name string, call func() error) e
 			return err
 		}
 		limit := retryAtFirstFor
-		if r.responded.Load() {
+		if r.responded.Load() || errors.Is(err, ErrSilent) { // Timed gives the next try more time
 			limit = retryFor
 			if pause == firstPause { // a slow download may have worked for long before it failed
 				began = time.Now()

@@ -5,23 +5,29 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 )
 
 const (
 	callLimit = 15 * time.Second
-	getLimit  = 3 * time.Minute // without a new byte
+	getLimit  = 3 * time.Minute // without a new byte, once the response has begun
 	slowest   = 128 << 10       // bytes a second, for the limit of Create
 	maxCalls  = 128             // that run at once, with those that were given up
 )
 
 // Timed gives each call a time limit. A call also returns in time if the store ignores its context,
-// as a network file system does whose server is gone.
-func Timed(s Store) Store { return timed{s, make(chan struct{}, maxCalls)} }
+// as a network file system does whose server is gone. The limit grows while the store is slow.
+func Timed(s Store) Store { return &timed{store: s, calls: make(chan struct{}, maxCalls)} }
 
 type timed struct {
 	store Store
 	calls chan struct{}
+
+	creates callPatience
+	gets    callPatience
+	lists   callPatience
+	deletes callPatience
 }
 
 // ErrSilent means that a call has reached its limit.
@@ -41,6 +47,7 @@ type progressKey struct{}
 // byte restarts the limit of Timed, so a slow store can deliver objects and listings of any size.
 func WithProgress(ctx context.Context, r io.Reader) io.Reader {
 	if progress, ok := ctx.Value(progressKey{}).(func()); ok {
+		progress() // the store has begun its response
 		return progressReader{r, progress}
 	}
 	return r
@@ -66,22 +73,43 @@ func (r progressReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// callTimes are the limits of one call.
+type callTimes struct {
+	patience *callPatience
+	upload   time.Duration // comes on top of the patience
+	stall    time.Duration // the least limit once the response has begun
+}
+
 func within[T any](
-	ctx context.Context, t timed, limit time.Duration, call func(context.Context) (T, error),
+	ctx context.Context, t *timed, times callTimes, call func(context.Context) (T, error),
 ) (none T, _ error) {
 	if err := ctx.Err(); err != nil {
 		return none, err
 	}
+
+	first := times.patience.limit() + times.upload
+	later := max(first, times.stall)
 	if shorter, ok := ctx.Value(limitKey{}).(time.Duration); ok {
-		limit = min(limit, shorter)
+		first, later = min(first, shorter), min(later, shorter)
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	timer := time.AfterFunc(limit, func() {
-		cancel(fmt.Errorf("%w in %v", ErrSilent, limit))
+	var lastByte atomic.Pointer[time.Time]
+	lastByte.Store(new(time.Now()))
+	silence := func() time.Duration { return time.Since(*lastByte.Load()) }
+	noteWait := func() { times.patience.noteWait(silence() - times.upload) }
+	defer noteWait()
+	timer := time.AfterFunc(first, func() {
+		cancel(fmt.Errorf("%w in %v", ErrSilent, silence().Round(time.Second)))
 	})
 	defer timer.Stop()
-	ctx = context.WithValue(ctx, progressKey{}, func() { timer.Reset(limit) })
+	ctx = context.WithValue(ctx, progressKey{}, func() {
+		noteWait()
+		lastByte.Store(new(time.Now()))
+		timer.Reset(later)
+	})
+
 	select {
 	case t.calls <- struct{}{}:
 	case <-ctx.Done():
@@ -106,28 +134,31 @@ func within[T any](
 	}
 }
 
-func (t timed) Create(ctx context.Context, name string, data []byte) error {
-	limit := callLimit + time.Duration(len(data)/slowest)*time.Second
-	_, err := within(ctx, t, limit, func(ctx context.Context) (any, error) {
+func (t *timed) Create(ctx context.Context, name string, data []byte) error {
+	times := callTimes{patience: &t.creates, upload: time.Duration(len(data)/slowest) * time.Second}
+	_, err := within(ctx, t, times, func(ctx context.Context) (any, error) {
 		return nil, t.store.Create(ctx, name, data)
 	})
 	return err
 }
 
-func (t timed) Get(ctx context.Context, name string) ([]byte, error) {
-	return within(ctx, t, getLimit, func(ctx context.Context) ([]byte, error) {
+func (t *timed) Get(ctx context.Context, name string) ([]byte, error) {
+	times := callTimes{patience: &t.gets, stall: getLimit}
+	return within(ctx, t, times, func(ctx context.Context) ([]byte, error) {
 		return t.store.Get(ctx, name)
 	})
 }
 
-func (t timed) List(ctx context.Context, folder, after string) ([]Item, error) {
-	return within(ctx, t, callLimit, func(ctx context.Context) ([]Item, error) {
+func (t *timed) List(ctx context.Context, folder, after string) ([]Item, error) {
+	times := callTimes{patience: &t.lists}
+	return within(ctx, t, times, func(ctx context.Context) ([]Item, error) {
 		return t.store.List(ctx, folder, after)
 	})
 }
 
-func (t timed) Delete(ctx context.Context, name string) error {
-	_, err := within(ctx, t, callLimit, func(ctx context.Context) (any, error) {
+func (t *timed) Delete(ctx context.Context, name string) error {
+	times := callTimes{patience: &t.deletes}
+	_, err := within(ctx, t, times, func(ctx context.Context) (any, error) {
 		return nil, t.store.Delete(ctx, name)
 	})
 	return err

@@ -116,3 +116,26 @@ func FuzzSignedRegion(f *testing.F) {
 		require.Equal(t, region, got)
 	})
 }
+
+func TestASlowFirstPageGetsMoreTimeForAWhile(t *testing.T) {
+	const slow = 18 * time.Second
+	s := offline(t, "", func(q *http.Request) *http.Response {
+		_ = clock.Sleep(q.Context(), slow)
+		return lastPage("log/name")
+	})
+	require.Greater(t, s.transport.ResponseHeaderTimeout, slow)
+	synctest.Test(t, func(t *testing.T) {
+		store := objects.Timed(s)
+		items, err := objects.Retrying(store, func(error) {}).List(t.Context(), "log", "")
+		require.NoError(t, err)
+		require.Len(t, items, 1)
+		for range 100 {
+			_, err = store.List(t.Context(), "log", "")
+			require.NoError(t, err)
+		}
+
+		time.Sleep(time.Hour)
+		_, err = store.List(t.Context(), "log", "")
+		require.ErrorContains(t, err, "has not answered in 15s")
+	})
+}

@@ -69,7 +69,8 @@ func Open(at objects.Location) (*Store, error) {
 		}
 		tlsfiles.Following(transport)
 	}
-	transport.MaxIdleConnsPerHost, transport.ResponseHeaderTimeout = 64, 15*time.Second
+	transport.MaxIdleConnsPerHost = 64
+	transport.ResponseHeaderTimeout = objects.MaxSilence // objects.Timed has the shorter limits
 	creds, err := findCredentials(transport)
 	if err != nil {
 		return nil, err
