@@ -35,3 +35,44 @@ func TestWhoseWordEndsAMember(t *testing.T) {
 		require.False(t, claim.counts(), name)
 	}
 }
+
+// Member 2 of three hears a claim at the address of member 3.
+func TestWhoseWordCountsAtAListedAddress(t *testing.T) {
+	at := func(id cluster.ID, url string) cluster.Member {
+		return cluster.Member{ID: id, PeerURLs: []string{url}}
+	}
+	const own, forced history.ID = 1, 2
+	for name, c := range map[string]struct {
+		id               cluster.ID
+		history          history.ID
+		beside           cluster.Member
+		alone, witnessed bool // whether it counts without, and with an answer of member 1
+	}{
+		"the survivor":                      {3, forced, at(8, "z"), true, true},
+		"a later member of the own history": {7, own, at(8, "z"), true, true},
+		"one that has joined a clone":       {7, forced, at(1, "x"), false, false},
+		"one that has joined member 1":      {7, forced, at(1, "a"), true, false},
+		"one among strangers":               {7, forced, at(8, "z"), true, false},
+	} {
+		claim := removalClaim{inPlaceOf: 3, history: own, witnesses: []cluster.ID{2},
+			members: []cluster.Member{at(1, "a"), at(2, "b"), at(3, "c")},
+			caller: cluster.Presence{ID: c.id, Members: []cluster.Member{at(c.id, "c"), c.beside},
+				Holds: history.Position{History: &history.History{ID: c.history}}}}
+		require.Equal(t, c.alone, claim.counts(), name)
+		claim.witnesses = []cluster.ID{2, 1}
+		require.Equal(t, c.witnessed, claim.counts(), name)
+	}
+}
+
+func TestOnlyTheWitnessOfACloneIsIgnored(t *testing.T) {
+	own := ownPlace{urls: map[cluster.ID][]string{1: {"a"}}, history: 1}
+	witness := func(inPlaceOf cluster.ID, h history.ID, url string) *cluster.Witness {
+		return &cluster.Witness{InPlaceOf: inPlaceOf,
+			Holds: &history.Position{History: &history.History{ID: h, Kind: history.Forced}},
+			Run:   &cluster.Run{Voters: []cluster.Member{{ID: 1, PeerURLs: []string{url}}}}}
+	}
+	require.True(t, own.isClonedFor(witness(3, 2, "x")))
+	require.False(t, own.isClonedFor(witness(3, 2, "a")), "the survivor, on an older disk")
+	require.False(t, own.isClonedFor(witness(3, 1, "x")), "a twin in the own history")
+	require.False(t, own.isClonedFor(witness(0, 2, "x")), "the listed member itself")
+}

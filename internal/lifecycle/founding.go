@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -93,7 +94,7 @@ func (j *joining) takeOrder(w http.ResponseWriter, r *http.Request) {
 
 // callOutsiders tells empty processes of the cluster, so that they join it, and found no second
 // one. Raft calls the members. This calls the other listed addresses, and those that a forced
-// recovery has removed.
+// recovery has removed. It notes where removed members still serve.
 func (m *Member) callOutsiders(ctx context.Context) {
 	dir, own := m.Config.Dir(), serverurl.Strings(m.Config.InitialAdvertisePeerURLs)
 	listed := m.Bootstrap.ListedURLs()
@@ -112,15 +113,37 @@ func (m *Member) callOutsiders(ctx context.Context) {
 		}
 		select {
 		case <-m.Host.Ready(): // before that, the view may still have the removed members
-			dropped = slices.DeleteFunc(dropped, isMember)
+			dropped = slices.DeleteFunc(dropped, func(url string) bool {
+				return isMember(url) && !slices.Contains(own, url)
+			})
 		default:
 		}
 		if len(dropped) < len(saved) && dir.SaveDropped(dropped) == nil {
 			saved = slices.Clone(dropped)
 		}
-		urls := slices.Compact(slices.Sorted(slices.Values(slices.Concat(listed, dropped))))
-		calling, cancel := context.WithTimeout(ctx, callEvery)
-		sight(calling, m.Others, slices.DeleteFunc(urls, isMember), own...)
-		cancel()
+		m.dropped.Store(new(slices.Clone(dropped)))
+
+		urls := slices.Concat(listed, dropped)
+		if h := m.Host.View().History; h != nil && h.Kind == history.Forced {
+			urls = append(urls, serverurl.Strings(m.Config.Autopilot.Join)...)
+		}
+		slices.Sort(urls)
+		urls = slices.DeleteFunc(slices.Compact(urls), isMember)
+		serving := askAll(ctx, callEvery, urls, func(ctx context.Context, url string) bool {
+			at, err := m.Others.Presence(ctx, url, own...)
+			return err == nil && m.hasReplaced(at) && hasQuorum(ctx, m.Others, url)
+		})
+		for i, url := range urls {
+			if serving[i] {
+				m.removedServing.byURL.put(url, struct{}{}, callerLasts)
+			}
+		}
 	}
+}
+
+// hasReplaced reports whether this member's cluster was forced out of that of another member.
+func (m *Member) hasReplaced(at cluster.Presence) bool {
+	v := m.Host.View()
+	_, listed := v.Cluster.Member(at.ID) // a new member replays the old history first
+	return at.Cluster == m.Host.ClusterID() && !listed && v.Position().Replaces(at.Holds)
 }

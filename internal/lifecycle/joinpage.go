@@ -18,6 +18,9 @@ func (m *Member) presence(ctx context.Context) (cluster.Presence, error) {
 	p.Token = bootstrap.Checksum(m.Config.InitialClusterToken)
 	p.Knows = slices.Concat(m.callers.recent(), m.Bootstrap.ListedURLs(),
 		serverurl.Strings(m.Config.Autopilot.Join))
+	if dropped := m.dropped.Load(); dropped != nil {
+		p.Dropped = *dropped
+	}
 	return p, err
 }
 

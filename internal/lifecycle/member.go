@@ -39,11 +39,14 @@ type Member struct {
 	knownSpares    knownSpares
 	callers        callerList
 	secondClusters callerList // the callers whose claims do not count
+	removedServing callerList // survey.Report.RemovedServing
+	dropped        atomic.Pointer[[]string]
+	hearing        chan struct{} // holds a value while the member judges the claim of a peer
 }
 
 // NewMember returns a member whose gates are closed.
 func (p *Process) NewMember(start *Start, parts Parts) *Member {
-	m := &Member{Process: p, Parts: parts, start: start}
+	m := &Member{Process: p, Parts: parts, start: start, hearing: make(chan struct{}, 1)}
 	m.Gates = newGates(m.gateList())
 	return m
 }
@@ -59,6 +62,7 @@ func (m *Member) Watch(ctx context.Context) (stop func()) {
 	var running sync.WaitGroup
 	running.Go(func() { m.watchAddress(ctx) })
 	running.Go(func() { m.watchArchiveLead(ctx) })
+	running.Go(func() { m.hearPeers(ctx) })
 	if m.Config.Autopilot.Enabled {
 		running.Go(func() { m.callOutsiders(ctx) })
 		running.Go(func() { m.askCallers(ctx) })
@@ -86,6 +90,7 @@ func (m *Member) AwaitGates(ctx context.Context) error {
 func (m *Member) Describe(r *survey.Report) {
 	r.Archive, r.Autopilot, r.Move = m.archiveReport(), m.autopilotReport(), m.openMove()
 	r.Gate, r.SecondClusters = m.Gates.Closed(), m.secondClusters.recent()
+	r.RemovedServing = m.removedServing.recent()
 	lead := m.archiveLead.Load()
 	if lead != nil {
 		r.ArchiveLead = *lead

@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
@@ -22,18 +23,61 @@ import (
 // takes their messages.
 const witnessWithin = 500 * time.Millisecond
 
+// ownPlace is what tells the cluster of a member from its clones, as of the start.
+type ownPlace struct {
+	urls    map[cluster.ID][]string // of all members
+	history history.ID
+}
+
+func (p *Process) placeOf(found *datadir.Start, c *bootstrap.Cluster) ownPlace {
+	urls := map[cluster.ID][]string{c.Me.ID: serverurl.Strings(p.Config.InitialAdvertisePeerURLs)}
+	for _, m := range c.Members {
+		urls[m.ID] = append(urls[m.ID], m.PeerURLs...)
+	}
+	return ownPlace{urls: urls, history: found.Holds.History.Name()}
+}
+
+// isClonedFor reports whether a witness is a stranger that has joined a clone. If the cluster was
+// idle, the clone's log continues its own. The original would then count as an older copy, and the
+// others would elect no leader without the clone's entries.
+func (o ownPlace) isClonedFor(w *cluster.Witness) bool {
+	theirs := w.Position().History
+	switch {
+	case w.InPlaceOf == 0, w.Run == nil, theirs == nil:
+		return false
+	case theirs.Kind != history.Forced, theirs.ID == o.history:
+		return false
+	}
+	return slices.ContainsFunc(w.Run.Voters, func(m cluster.Member) bool {
+		urls, listed := o.urls[m.ID]
+		return listed && !cluster.ShareURL(m.PeerURLs, urls)
+	})
+}
+
+// askWitness takes a witness of a clone for a silent one.
+func (p *Process) askWitness(
+	ctx context.Context, own ownPlace, of cluster.ID, m cluster.Member,
+) (*cluster.Witness, error) {
+	w, err := p.Others.Witness(ctx, of, m)
+	if err == nil && own.isClonedFor(w) {
+		return nil, errors.New("a member of a clone answers at its address")
+	}
+	return w, err
+}
+
 // hearWitnesses asks the other members what they remember of this one. It writes nothing.
 func (p *Process) hearWitnesses(
 	ctx context.Context, found *datadir.Start, c *bootstrap.Cluster,
 ) *cluster.Hearing {
 	moves := p.Bootstrap.Moves(c.Me.ID, c.Members)
+	own := p.placeOf(found, c)
 	answers := askAll(ctx, witnessWithin, c.Members,
 		func(ctx context.Context, m cluster.Member) *cluster.Witness {
 			if m.ID == c.Me.ID {
 				return nil
 			}
 			m.PeerURLs = slices.Concat(moves[m.ID], m.PeerURLs)
-			w, _ := p.Others.Witness(ctx, c.ID, m) // a silent member is asked again later
+			w, _ := p.askWitness(ctx, own, c.ID, m) // a silent member is asked again later
 			return w
 		})
 	me := cluster.Self{Log: logState(found.Log), Holds: found.Holds,
@@ -69,7 +113,7 @@ func (p *Process) Witnesses(start *Start) host.Witnesses {
 	}
 	return host.Witnesses{
 		Ask: func(ctx context.Context, m cluster.Member) (*cluster.Witness, error) {
-			return p.Others.Witness(ctx, of, m)
+			return p.askWitness(ctx, start.place, of, m)
 		},
 		Save:       func(all []cluster.Progress) error { return dir.SavePeerProgress(of, all) },
 		Remembered: remembered,

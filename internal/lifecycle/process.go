@@ -41,9 +41,10 @@ type Start struct {
 	Decision
 	// Cluster has Members only as long as the log has none.
 	Cluster *bootstrap.Cluster
+	place   ownPlace
 
 	// Apply sets these.
-	Dropped   []string // peer URLs of the members that this start has removed
+	Dropped   []string // peer URLs of the members before this start has removed the others
 	FirstTerm bool     // the cluster is new or restored, and has not run yet
 }
 
@@ -74,10 +75,11 @@ func (p *Process) Plan(
 	if err != nil {
 		return nil, err
 	}
+	place := p.placeOf(found, c)
 	if facts.HasLog {
 		c.Members = p.recallMembers(ctx, found.Log)
 	}
-	return &Start{Decision: decision, Cluster: c}, p.CheckPeerTLS(len(c.Members))
+	return &Start{Decision: decision, Cluster: c, place: place}, p.CheckPeerTLS(len(c.Members))
 }
 
 // localFacts also returns the cluster, if the log or a joiner knows it.
@@ -140,7 +142,9 @@ func (p *Process) noteDropped(start *Start, read *wal.Recovered, v *machine.View
 	}
 	start.Dropped, _ = p.Config.Dir().Dropped() // a damaged file must not stop a recovery
 	for _, m := range members {
-		if m.ID != start.Cluster.Me.ID {
+		// Its own address shows later that it has stayed in its place, which a clone has not. A
+		// repeated force removes nobody, and must not note the new address of a clone.
+		if m.ID != start.Cluster.Me.ID || len(members) > 1 {
 			start.Dropped = append(start.Dropped, m.PeerURLs...)
 		}
 	}

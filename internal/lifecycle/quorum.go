@@ -13,7 +13,7 @@ import (
 func (m *Member) awaitQuorum(ctx context.Context) error {
 	select {
 	case <-m.Host.Ready():
-		return nil
+		return m.awaitHearing(ctx)
 	case <-ctx.Done():
 		return ctx.Err()
 	}

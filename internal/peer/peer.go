@@ -33,7 +33,7 @@ type peer struct {
 	app       atomic.Pointer[streamWriter]
 	message   atomic.Pointer[streamWriter]
 	pipeline  pipeline
-	expelled  atomic.Bool // Raft.Expelled was called
+	expelled  atomic.Bool // it has made a RemovalClaim that was not dismissed
 	announced atomic.Pointer[abilities]
 	used      atomic.Int64 // time of the last message to a remote, as Unix time in nanoseconds
 

@@ -25,13 +25,14 @@ type answer struct {
 	status int
 	head   http.Header
 	body   []byte
+	scheme string
 	host   string // that was asked
 	proxy  string // that was used, if any
 }
 
 func (r *transports) answerOf(req *http.Request, resp *http.Response) answer {
 	return answer{status: resp.StatusCode, head: resp.Header, host: req.URL.Host,
-		proxy: r.proxyOf(req)}
+		scheme: req.URL.Scheme, proxy: r.proxyOf(req)}
 }
 
 // proxyOf returns the address of the proxy that the environment sets for a request, or "". It
@@ -109,7 +110,7 @@ func (me *identity) refusal(a answer) error {
 func (p *peer) judge(a answer) error {
 	err := p.t.me.refusal(a)
 	if errors.Is(err, errRemoved) && p.expelled.CompareAndSwap(false, true) {
-		p.t.AcceptRemoval(a.host)
+		p.claimRemoval(a)
 	}
 	return err
 }

@@ -50,6 +50,8 @@ type Config struct {
 
 	Raft   Raft
 	Member Member
+	// ChecksRemoval is set if the member reads RemovalClaims. Otherwise it believes each peer.
+	ChecksRemoval bool
 	// Holds returns the position of this member. nil stands for a member without data.
 	Holds func() history.Position
 	// TLS returns the configuration for one dialed connection. nil means Go's default.
@@ -118,6 +120,7 @@ type Transport struct {
 	serving   limits
 	problems  logging.Repeated // that other members cause
 	removedBy atomic.Pointer[string]
+	claims    chan RemovalClaim
 
 	// arrival is the transfer that is being received, or the last one; nil before the first.
 	arrival atomic.Pointer[arrival]
@@ -145,6 +148,7 @@ func New(cfg Config) *Transport {
 	t := &Transport{cfg: cfg, me: me, log: log, problems: logging.Repeated{Log: log},
 		sending: make(chan struct{}, maxSnapshots)}
 	t.serving.init(cfg.Memory)
+	t.claims = make(chan RemovalClaim, maxRemotes)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	common := transportsConfig{keys: cfg.Keys, tls: cfg.TLS, dial: cfg.DialTimeout,
 		from: cfg.LocalAddr, write: cfg.WriteTimeout, open: cfg.Dial}

@@ -37,6 +37,7 @@ func (s *Server) connect(h *host.Host) host.Transport {
 		MinClusterVersion: minClusterVersion,
 		Raft:              h,
 		Member:            peerService{h},
+		ChecksRemoval:     true,
 		Holds:             func() history.Position { return h.View().Position() },
 		Memory:            &s.pools.Peers,
 		TLS:               s.tls.peers.Client,

@@ -52,6 +52,8 @@ type Report struct {
 	Gate Gate `json:"gate,omitzero"`
 	// SecondClusters has the peer URLs of callers that say in vain that this member was removed.
 	SecondClusters []string `json:"secondClusters,omitempty"`
+	// RemovedServing has the peer URLs at which the cluster from before a recovery has a quorum.
+	RemovedServing []string `json:"removedServing,omitempty"`
 
 	// Position is Holds for programs. It is nil for an etcd, and for 0.5.0 and earlier.
 	Position *history.Position `json:"position,omitempty"`

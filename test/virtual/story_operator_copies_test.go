@@ -125,11 +125,24 @@ func (o *operator) cloneDisk() {
 	o.losePower()
 	o.loseDisk()
 	o.settle()
+	o.emptyMachineBootsFirst(clone)
 	o.await("the doctor names the clone", func() bool {
 		found := doctor.Judge(o.survey(o.Leader()), time.Now())
 		return strings.Contains(fmt.Sprint(found), clone.PeerURL())
 	})
 	o.endClone(clone)
+}
+
+// emptyMachineBootsFirst lets a clone with its own address be the only cluster that answers.
+func (o *operator) emptyMachineBootsFirst(clone *virtual.Member) {
+	o.ok(o.at(clone).MemberUpdate(o.ctx, o.id(clone), []string{clone.PeerURL()}))
+	voters := o.ready()
+	for _, m := range voters {
+		m.Crash()
+	}
+	o.admitsNobody(voters[0])
+	o.boot(voters[1:]...)
+	o.settle()
 }
 
 func (o *operator) cloneBackup() {

@@ -211,10 +211,18 @@ func TestAnOldQuorumReportsNewMembersAndBelievesTheSurvivor(t *testing.T) {
 		for _, v := range visits {
 			require.Contains(t, v.Trouble(), "second cluster at "+s.Members[3].PeerURL())
 		}
+		findings := func() string {
+			return fmt.Sprint(doctor.Judge(s.survey(s.Members[3]), time.Now()))
+		}
+		require.Contains(t, findings(), "removed members serve as a second cluster at "+
+			old[0].PeerURL()+", "+old[1].PeerURL())
+
 		survivor.Start()
 		for _, m := range old {
 			require.NoError(t, s.ended(m))
 		}
+		time.Sleep(15 * time.Second)
+		require.NotContains(t, findings(), "removed members serve")
 	})
 }
 

@@ -61,6 +61,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `${v.urls} 上的另一个集群声称已移除本集群的成员`,
     "如果它是副本，请停止它；如果它来自灾难恢复，请停止本集群并保留其文件。",
   ],
+  "removed-members-serve": (v) => [
+    `已移除的成员在 ${v.urls} 上作为另一个集群提供服务`,
+    "如果本集群来自灾难恢复，请停止那些成员并保留其文件；如果本集群是它们的副本，请给本集群换一个集群密钥。",
+  ],
   "archive-upkeep": (v) => [
     `可以恢复，但归档会无限增长：${v.error}`,
     "请检查成员是否有权写入和删除对象；Leader 会自动重试。",

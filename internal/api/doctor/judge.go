@@ -55,6 +55,7 @@ func Judge(visits []survey.Visit, now time.Time) []Finding {
 	access := len(j.found) // these stay first: the other findings lack a report
 	// A step may explain what a later one would find.
 	j.secondClusters()
+	j.removedServing()
 	j.disks()
 	j.alarms()
 	j.damagedLearners()

@@ -49,3 +49,25 @@ func (j *judge) secondClusters() {
 		Values: values{"urls": list},
 	})
 }
+
+// removedServing is secondClusters for the other side: the cluster of the recovery.
+func (j *judge) removedServing() {
+	var urls []string
+	for _, r := range j.reports {
+		urls = append(urls, r.RemovedServing...)
+	}
+	if len(urls) == 0 {
+		return
+	}
+
+	slices.Sort(urls)
+	list := strings.Join(slices.Compact(urls), ", ")
+	j.add(Finding{
+		Code:   "removed-members-serve",
+		Severe: true,
+		What:   "removed members serve as a second cluster at " + list,
+		Advice: "after a recovery, two clusters take writes: stop those members, and keep their " +
+			"files. If this cluster is a clone of them, give it another cluster secret instead",
+		Values: values{"urls": list},
+	})
+}

@@ -191,8 +191,7 @@ func (j *Joiner) Decide(all []Sighting, age time.Duration) Decision {
 	caller := members[0]
 	members = j.withoutCopies(members)
 	if len(members) == 0 {
-		return Decision{Wait: caller.URL + " is not the address that its cluster lists for it. " +
-			`If it is a copy, stop it. If it has moved, run the "member update" in its log`}
+		return Decision{Wait: j.refusalOfCopy(caller)}
 	}
 	newest := slices.MaxFunc(members, func(a, b Sighting) int {
 		return cmp.Or(cmp.Compare(a.Holds.Index, b.Holds.Index), cmp.Compare(a.ID, b.ID))

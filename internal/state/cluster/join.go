@@ -40,6 +40,9 @@ type Presence struct {
 	ClusterToken string `json:"clusterToken,omitempty"`
 	// Last is the last entry in the log, committed or not. Release 0.4.0 does not send it.
 	Last Progress `json:"last,omitzero"`
+	// Dropped has the peer URLs that this member has removed by force and still calls, and those
+	// that it had itself at that time. Release 0.7.0 does not send it.
+	Dropped []string `json:"dropped,omitempty"`
 	// Met are the members of which it knows that they have had a log.
 	Met []ID `json:"met,omitempty"`
 	// LeadTerm is 0 unless this member leads.
