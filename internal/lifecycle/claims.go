@@ -174,8 +174,9 @@ func (m *Member) awaitHearing(ctx context.Context) error {
 }
 
 // findWitnesses returns removalClaim.witnesses.
-func (m *Member) findWitnesses(ctx context.Context, c removalClaim) []cluster.ID {
-	me := m.Host.MemberID()
+func (c removalClaim) findWitnesses(
+	ctx context.Context, others *peer.Client, me cluster.ID,
+) []cluster.ID {
 	var urls []string
 	for _, o := range c.members {
 		if o.ID != me && o.ID != c.inPlaceOf {
@@ -185,7 +186,7 @@ func (m *Member) findWitnesses(ctx context.Context, c removalClaim) []cluster.ID
 
 	isMe := func(o cluster.Member) bool { return o.ID == me }
 	witnesses := []cluster.ID{me}
-	for _, at := range sight(ctx, m.Others, urls) {
+	for _, at := range sight(ctx, others, urls) {
 		listsMe := slices.ContainsFunc(at.Members, isMe)
 		if at.Err == nil && listsMe && at.Holds.History.Name() == c.history {
 			witnesses = append(witnesses, at.ID)
@@ -202,7 +203,7 @@ func (m *Member) hearClaim(
 	claim := removalClaim{caller: at.Presence, inPlaceOf: inPlaceOf, members: v.Cluster.Members(),
 		history: v.History.Name(), hasQuorum: m.checkConnections() == nil}
 	if claim.counts() && !claim.isFromPeer() { // witnesses can only speak against a claim
-		claim.witnesses = m.findWitnesses(ctx, claim)
+		claim.witnesses = claim.findWitnesses(ctx, m.Others, m.Host.MemberID())
 	}
 	if ctx.Err() != nil { // the peers had no time to answer
 		return

@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -131,7 +132,10 @@ func (m *Member) callOutsiders(ctx context.Context) {
 		urls = slices.DeleteFunc(slices.Compact(urls), isMember)
 		serving := askAll(ctx, callEvery, urls, func(ctx context.Context, url string) bool {
 			at, err := m.Others.Presence(ctx, url, own...)
-			return err == nil && m.hasReplaced(at) && hasQuorum(ctx, m.Others, url)
+			if err != nil || at.Cluster != m.Host.ClusterID() {
+				return false
+			}
+			return hasReplaced(m.Host.View(), at) && hasQuorum(ctx, m.Others, url)
 		})
 		for i, url := range urls {
 			if serving[i] {
@@ -141,9 +145,8 @@ func (m *Member) callOutsiders(ctx context.Context) {
 	}
 }
 
-// hasReplaced reports whether this member's cluster was forced out of that of another member.
-func (m *Member) hasReplaced(at cluster.Presence) bool {
-	v := m.Host.View()
+// hasReplaced reports whether the cluster of a view was forced out of that of another member.
+func hasReplaced(v *machine.View, at cluster.Presence) bool {
 	_, listed := v.Cluster.Member(at.ID) // a new member replays the old history first
-	return at.Cluster == m.Host.ClusterID() && !listed && v.Position().Replaces(at.Holds)
+	return !listed && v.Position().Replaces(at.Holds)
 }
