@@ -125,11 +125,11 @@ func (o *operator) cloneDisk() {
 	o.losePower()
 	o.loseDisk()
 	o.settle()
-	o.emptyMachineBootsFirst(clone)
 	o.await("the doctor names the clone", func() bool {
 		found := doctor.Judge(o.survey(o.Leader()), time.Now())
 		return strings.Contains(fmt.Sprint(found), clone.PeerURL())
 	})
+	o.emptyMachineBootsFirst(clone)
 	o.endClone(clone)
 }
 
