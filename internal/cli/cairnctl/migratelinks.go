@@ -71,11 +71,11 @@ func (m *migration) findNewcomers(cfg *client.Config, removed string) []survey.V
 	newcomers := survey.NextClientURLs(append(slices.Clone(visits), left))
 	for _, v := range m.app.visitAll(ctx, cfg, newcomers) {
 		if v.Report == nil {
-			m.say("Warning: cannot check the connections and data of the member at %s: %s. Run "+
-				"`cairn doctor` there before you go on.", v.Endpoint, survey.Reason(v.Err))
-			continue
+			v.Err = fmt.Errorf("%w. Run the command on a computer that reaches the new members",
+				v.Err)
+		} else {
+			cfg.Endpoints = append(cfg.Endpoints, v.Endpoint)
 		}
-		cfg.Endpoints = append(cfg.Endpoints, v.Endpoint)
 		visits = append(visits, v)
 	}
 	return visits
