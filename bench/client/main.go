@@ -1,8 +1,9 @@
 // Command client compares this project's Go client with the official one. Both do the same work in
-// turn, each in a process of its own, on one server. The figures are those of the client's process.
+// turn, each in a process of its own, on one server.
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -32,6 +33,9 @@ type sample struct {
 	CPU    float64 `json:"cpu"`    // microseconds, user and system
 	Allocs float64 `json:"allocs"` // allocations
 	Rate   float64 `json:"rate"`   // calls or events for each second
+	Count  int     `json:"count"`  // with those of the warm-up
+
+	serverCPU float64 // microseconds
 }
 
 func run() error {
@@ -81,10 +85,13 @@ func run() error {
 	}
 	defer func() { _ = server.Kill() }()
 
-	fmt.Printf("%d processors, medians of %d rounds. Ratios: this client to the official one.\n\n",
+	fmt.Printf("%d processors, medians of %d rounds. Ratios: this client to the official one.\n",
 		runtime.NumCPU(), *rounds)
-	fmt.Printf("%-28s %10s %10s %6s   %10s %10s %6s   %10s %10s %6s\n", "work", "CPU us", "official",
-		"ratio", "allocs", "official", "ratio", "per s", "official", "ratio")
+	fmt.Printf("For the call stream, the other client is this one with plain calls.\n\n%-28s", "work")
+	for _, title := range []string{"CPU us", "allocs", "per s", "server us"} {
+		fmt.Printf(" %10s %10s %6s  ", title, "other", "ratio")
+	}
+	fmt.Println()
 	for i, w := range works {
 		if !want.MatchString(w.name) {
 			continue
@@ -94,14 +101,14 @@ func run() error {
 				return err
 			}
 		}
-		results := map[string][]sample{}
+		results, rival := map[string][]sample{}, cmp.Or(w.rival, official)
 		for r := range *rounds {
-			names := []string{official, own}
+			names := []string{rival, own}
 			if r%2 == 1 {
 				slices.Reverse(names)
 			}
 			for _, name := range names {
-				s, err := inChild(ctx, name, server.Addr, i, *seconds, *profile)
+				s, err := inChild(ctx, name, server, i, *seconds, *profile)
 				if err != nil {
 					return fmt.Errorf("%s, %s client: %w", w.name, name, err)
 				}
@@ -113,8 +120,9 @@ func run() error {
 			func(s sample) float64 { return s.CPU },
 			func(s sample) float64 { return s.Allocs },
 			func(s sample) float64 { return s.Rate },
+			func(s sample) float64 { return s.serverCPU },
 		} {
-			a, b := median(results[own], of), median(results[official], of)
+			a, b := median(results[own], of), median(results[rival], of)
 			fmt.Printf(" %10.2f %10.2f %6.2f  ", a, b, a/b)
 		}
 		fmt.Println()
@@ -123,20 +131,30 @@ func run() error {
 }
 
 // inChild measures one client in a process of its own.
-func inChild(ctx context.Context, name, addr string, work, seconds int, profile string) (
-	s sample, err error) {
+func inChild(
+	ctx context.Context, name string, server *process.Server, work, seconds int, profile string,
+) (s sample, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return s, err
 	}
-	cmd := exec.CommandContext(ctx, self, "-child", name, "-addr", addr, "-work", fmt.Sprint(work),
-		"-seconds", fmt.Sprint(seconds), "-profile", profile)
+	before, err := server.CPU()
+	if err != nil {
+		return s, err
+	}
+
+	cmd := exec.CommandContext(ctx, self, "-child", name, "-addr", server.Addr,
+		"-work", fmt.Sprint(work), "-seconds", fmt.Sprint(seconds), "-profile", profile)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
 		return s, err
 	}
-	return s, json.Unmarshal(out, &s)
+
+	after, err := server.CPU()
+	err = cmp.Or(err, json.Unmarshal(out, &s))
+	s.serverCPU = float64((after - before).Microseconds()) / float64(s.Count)
+	return s, err
 }
 
 func median(samples []sample, of func(sample) float64) float64 {

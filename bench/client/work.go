@@ -13,6 +13,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	cairn "github.com/cairn-kv/cairn/client"
 )
@@ -21,6 +22,7 @@ import (
 const (
 	official = "official"
 	own      = "own"
+	unary    = "unary" // own, without its call stream
 )
 
 // program is the same program, written for one of the clients.
@@ -37,7 +39,8 @@ type work struct {
 	name    string
 	callers int // at the same time
 	call    func(ctx context.Context, p program, key string) error
-	events  int // to watch, in the place of calls
+	rival   string // the client to compare with, if it is not the official one
+	events  int    // to watch, in the place of calls
 	prepare func(ctx context.Context, addr string) error
 }
 
@@ -52,6 +55,7 @@ var value = string(make([]byte, 100))
 var works = []work{
 	{name: "put, 1 caller", callers: 1, call: put},
 	{name: "put, 1000 callers", callers: 1000, call: put},
+	{name: "call stream: put, 50 callers", callers: 50, call: put, rival: unary},
 	{name: "get, 1 caller", callers: 1, call: get},
 	{name: "get, 1000 callers", callers: 1000, call: get},
 	{name: "txn, 1000 callers", callers: 1000, call: txn},
@@ -73,8 +77,10 @@ func measure(ctx context.Context, name, addr string, w work, d time.Duration, pr
 	if err := p.put(ctx, "ready", value); err != nil {
 		return s, err
 	}
+	warm := 0
 	if w.call != nil { // the connection and the pools fill
-		if _, err := w.calls(ctx, p, d/4); err != nil {
+		warm, err = w.calls(ctx, p, d/4)
+		if err != nil {
 			return s, err
 		}
 	}
@@ -108,6 +114,7 @@ func measure(ctx context.Context, name, addr string, w work, d time.Duration, pr
 		CPU:    float64(cpu.Nanoseconds()) / 1000 / float64(n),
 		Allocs: float64(after.Mallocs-before.Mallocs) / float64(n),
 		Rate:   float64(n) / took.Seconds(),
+		Count:  warm + n,
 	}, nil
 }
 
@@ -173,7 +180,11 @@ func dial(name, addr string) (program, func(), error) {
 		}
 		return officialProgram{c}, func() { _ = c.Close() }, nil
 	}
-	c, err := cairn.New(cairn.Config{Endpoints: []string{addr}})
+	cfg := cairn.Config{Endpoints: []string{addr}}
+	if name == unary { // with any option of gRPC, the client makes plain calls
+		cfg.DialOptions = []grpc.DialOption{grpc.EmptyDialOption{}}
+	}
+	c, err := cairn.New(cfg)
 	if err != nil {
 		return nil, nil, err
 	}

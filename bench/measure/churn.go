@@ -9,12 +9,15 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/bench/report"
+	"github.com/cairn-kv/cairn/compat/process"
 )
 
 // The changes between two compactions resemble five minutes of a Kubernetes cluster.
 const (
 	churnValueSize = 2000 // half of each value is random
 	hotChanges     = 10   // of each hot key
+	// deepShare is the number of cairn's deep checks for each compaction: one in 55 minutes.
+	deepShare = 5.0 / 55
 )
 
 // churnScene measures a routine compaction: it removes few records of a store with many keys.
@@ -36,24 +39,57 @@ func churnScene(p *Plan, keys int, cpu float64) *scene {
 		work: fmt.Sprintf("routine compaction after %d changes, with %d keys",
 			(hotChanges+1)*p.HotKeys, keys),
 		measure: func(ctx context.Context, s *subject) (report.Sample, error) {
-			changed := churnedKeys(s.plan.HotKeys, keys)
-			if err := s.putNumbered(ctx, changed, churnValueSize); err != nil {
-				return nil, err
-			}
-			return compactAtRest(ctx, s)
+			return routineCompactions(ctx, s, keys)
 		},
-		// One pass is a little more than the database, because a member also reads its small files.
+		parts: p.Compactions,
 		targets: targets{times(report.CPU, cpu),
-			{Metric: report.Passes, Bound: report.AtMost, Value: 1.1}},
+			{Metric: report.Passes, Bound: report.AtMost, Value: 1}},
 	}}}
 }
 
+// routineCompactions returns the mean of many compactions, because some of them start a merge. For
+// cairn it adds the share of a deep check, which is a hash of all records.
+func routineCompactions(ctx context.Context, s *subject, keys int) (report.Sample, error) {
+	cs, err := s.dial(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = cs.close() }()
+
+	mean, maintenance := report.Sample{}, pb.NewMaintenanceClient(cs[0])
+	add := func(share float64, work func() error) error {
+		cost, err := s.costAtRest(ctx, maintenance, work)
+		for metric, value := range cost {
+			mean[metric] += share * value
+		}
+		return err
+	}
+	compact := func() error { return compactAll(ctx, cs[0], true) }
+	for round := range s.plan.Compactions {
+		err = s.putNumbered(ctx, churnedKeys(s.plan.HotKeys, keys, round), churnValueSize)
+		if err == nil {
+			err = add(1/float64(s.plan.Compactions), compact)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	if s.Program.Kind == process.Cairn {
+		err = add(deepShare, func() error {
+			_, err := maintenance.HashKV(ctx, &pb.HashKVRequest{})
+			return err
+		})
+	}
+	return mean, err
+}
+
 // churnedKeys has each hot key many times, and as many keys from the whole store once.
-func churnedKeys(hot, keys int) (numbers []int) {
+func churnedKeys(hot, keys, round int) (numbers []int) {
 	for i := range hot * hotChanges {
 		numbers = append(numbers, i%hot)
 	}
-	return append(numbers, newRand(0).Perm(keys)[:hot]...)
+	return append(numbers, newRand(round).Perm(keys)[:hot]...)
 }
 
 // putNumbered makes a single put for each number of a key. Half of each value is random.
@@ -76,30 +112,31 @@ func (s *subject) putNumbered(ctx context.Context, numbers []int, size int) erro
 	return errors.Join(err, c.Close())
 }
 
-// compactAtRest also counts the work that the server does after its response.
-func compactAtRest(ctx context.Context, s *subject) (report.Sample, error) {
-	cs, err := s.dial(ctx, 1)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = cs.close() }()
+// costAtRest also counts what the server does after its response.
+func (s *subject) costAtRest(
+	ctx context.Context, maintenance pb.MaintenanceClient, work func() error,
+) (report.Sample, error) {
 	before, err := s.usageAtRest(ctx)
 	if err != nil {
 		return nil, err
 	}
-	status, err := pb.NewMaintenanceClient(cs[0]).Status(ctx, &pb.StatusRequest{})
+	status, err := maintenance.Status(ctx, &pb.StatusRequest{})
 	if err != nil {
 		return nil, err
 	}
+
 	began := time.Now()
-	if err := compactAll(ctx, cs[0], true); err != nil {
+	err = work()
+	if err != nil {
 		return nil, err
 	}
 	took := time.Since(began)
+
 	after, err := s.usageAtRest(ctx)
-	return report.Sample{report.Time: took.Seconds(),
+	read := float64(after.read - before.read)
+	return report.Sample{report.Time: took.Seconds(), report.ReadBytes: read,
 		report.CPU:    (after.cpu - before.cpu).Seconds(),
-		report.Passes: float64(after.read-before.read) / float64(status.DbSize)}, err
+		report.Passes: read / float64(status.DbSize)}, err
 }
 
 // usage is what a server has used since its start.

@@ -4,16 +4,18 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
+	"time"
 
 	"github.com/cairn-kv/cairn/bench/report"
 )
 
 // guarded makes an error of a measurement that panics, or that exceeds the limit of the plan.
-func (r *Run) guarded(ctx context.Context, f func(context.Context) (report.Sample, error)) (
-	_ report.Sample, err error) {
+func (r *Run) guarded(
+	ctx context.Context, w row, f func(context.Context) (report.Sample, error),
+) (_ report.Sample, err error) {
 	if r.Plan.Limit > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, r.Plan.Limit)
+		ctx, cancel = context.WithTimeout(ctx, r.Plan.Limit*time.Duration(max(1, w.parts)))
 		defer cancel()
 	}
 	defer func() {

@@ -30,9 +30,10 @@ type Plan struct {
 	Batch     int // number of puts in a transaction
 	Touched   int // number of puts between two restarts
 
-	ChurnKeys int // of the larger store with routine compactions; the smaller one has a tenth
-	HotKeys   int // that change many times between two of them
-	Flushes   int // that an aged member has made
+	ChurnKeys   int // of the larger store with routine compactions; the smaller one has a tenth
+	HotKeys     int // that change many times between two of them
+	Compactions int // whose mean counts
+	Flushes     int // that an aged member has made
 
 	Watchers   int // of one key
 	WatchConns int // their connections
@@ -73,7 +74,7 @@ func Full() Plan {
 		Slow: 2 * time.Second, Idle: 60 * time.Second, JavaWarm: time.Minute, RivalKeys: 1000,
 		Clients: 1000, Conns: 100, Space: 100_000, Page: 10_000, Keys: 1_000_000, Batch: 100,
 		Touched: 10_000, ValueSize: valueSize, Crowd: 1_000_000, Nodes: 5000,
-		ChurnKeys: 200_000, HotKeys: 500, Flushes: flushesADay,
+		ChurnKeys: 200_000, HotKeys: 500, Compactions: 24, Flushes: flushesADay,
 		Watchers: 1000, WatchConns: 10, Events: 2000, OwnKeys: 10_000, OwnEvents: 100_000,
 		Writers: 50,
 		V2Conns: []int{1, 64, 256}, Polls: 1000, Polled: 1000,
@@ -114,7 +115,7 @@ func Tiny() Plan {
 		Idle: 100 * time.Millisecond, JavaWarm: time.Millisecond, RivalKeys: 20,
 		Clients: 20, Conns: 4, Space: 100, Page: 500, Keys: 2000, Batch: 100, Touched: 200,
 		ValueSize: valueSize, Crowd: 400, Nodes: 20,
-		ChurnKeys: 500, HotKeys: 10, Flushes: 50,
+		ChurnKeys: 500, HotKeys: 10, Compactions: 2, Flushes: 50,
 		Watchers: 20, WatchConns: 4, Events: 50, OwnKeys: 40, OwnEvents: 400, Writers: 5,
 		V2Conns: []int{1, 4}, Polls: 20, Polled: 20,
 		ArchiveRate: 500, ArchivePuts: 500, ArchiveObjects: 20,

@@ -71,7 +71,7 @@ func (r *Run) storeRounds(ctx context.Context, w row, s *store, name string) (
 	samples []report.Sample, _ error) {
 	for range r.Plan.rounds(w.slow) {
 		begin := time.Now()
-		sample, err := r.guarded(ctx, func(ctx context.Context) (report.Sample, error) {
+		sample, err := r.guarded(ctx, w, func(ctx context.Context) (report.Sample, error) {
 			if err := s.ready(ctx); err != nil {
 				return nil, err
 			}

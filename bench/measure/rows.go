@@ -70,7 +70,7 @@ func scenes(p *Plan) []*scene {
 		archiveScene(p),
 		undoScene(p),
 		autopilotScene(p),
-		churnScene(p, p.ChurnKeys/10, 1), churnScene(p, p.ChurnKeys, 0.8),
+		churnScene(p, p.ChurnKeys/10, 1), churnScene(p, p.ChurnKeys, 0.35),
 		agedScene(p),
 		large(p),
 		{prepare: loadLarge, rows: []row{

@@ -259,7 +259,7 @@ func (r *Run) measure(ctx context.Context, w row, s *subject) error {
 				profiled <- s.profile(ctx, r.Profiles, w.work)
 			}
 		}()
-		sample, err = r.guarded(ctx, func(ctx context.Context) (report.Sample, error) {
+		sample, err = r.guarded(ctx, w, func(ctx context.Context) (report.Sample, error) {
 			return w.measure(ctx, s)
 		})
 		if e := <-profiled; e != nil {

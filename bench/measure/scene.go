@@ -18,6 +18,7 @@ type row struct {
 	onStore storeMeasurement // in the place of measure, in the scene of the rivals
 	slow    bool             // see Plan.Spared; only with onStore
 	once    bool             // only in the first round, because the work cannot be repeated
+	parts   int              // of a measurement that is the mean of many; each has Plan.Limit
 }
 
 // scene is a pair of servers, and the rows that are measured on them.
