@@ -141,6 +141,21 @@ func TestAFullCairnRefusesOnlyItsOwnClients(t *testing.T) {
 	require.ErrorContains(t, put(2), "database space exceeded")
 	require.NoError(t, put(0))
 	x.hasNoAlarm()
+
+	health := func(query string) int {
+		resp, err := http.Get("http://" + full.Addr + "/health" + query)
+		check(t, err)
+		check(t, resp.Body.Close())
+		return resp.StatusCode
+	}
+	require.Equal(t, http.StatusServiceUnavailable, health(""))
+	require.Equal(t, http.StatusOK, health("?exclude=NOSPACE"))
+	require.Contains(t, x.fails("doctor", x.members...), "refuses the writes of its clients")
+	require.Contains(t, x.fails("status", x.members...), "database full")
+
+	x.put(0, "k", "small")
+	x.compactNow()
+	testtime.Until(t, "room", func() bool { return health("") == http.StatusOK })
 }
 
 // awaitQuarantine starts cairn in the place of an etcd that falsify has stopped.

@@ -117,10 +117,11 @@
 # Number of log entries to keep in memory for members that are behind.
 #snapshot-catchup-entries: 5000
 
-# How often the leader checks that all members have the same data, after compactions.
+# How often the leader checks that all members have applied the same writes.
 #compact-hash-check-time: 60000000000 # 1m
 
-# How often the leader reads and compares all present data of all members. 0 turns it off.
+# How often the leader reads and compares all present data of all members. With 0, the time follows
+# the size of the database.
 #corrupt-check-time: 0 # 0s
 
 # How often to check whether a downgrade has finished.

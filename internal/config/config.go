@@ -93,12 +93,12 @@ type Config struct {
 	// MemoryLock keeps the memory of the process from being swapped to disk.
 	MemoryLock bool
 
-	// CompactHashCheck lets the leader compare the data of all members after compactions.
+	// CompactHashCheck lets the leader compare the data of all members regularly.
 	CompactHashCheck bool
 	// CompactHashCheckTime is the time between two such comparisons.
 	CompactHashCheckTime time.Duration
-	// CorruptCheckTime is the time between two comparisons of the present data of all members. 0
-	// turns them off.
+	// CorruptCheckTime is the time between two comparisons of the present data of all members.
+	// With 0, it follows the size of the database.
 	CorruptCheckTime time.Duration
 	// InitialCorruptCheckMaxBytes is the size in bytes up to which a member compares its database
 	// with those of the other members before it serves clients. If negative: it never does. See

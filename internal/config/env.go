@@ -31,6 +31,8 @@ type Env struct {
 	Removed func(error)
 	// NoWindow lets no write wait for its turn. Tests compare the window with such a member.
 	NoWindow bool
+	// Misread changes commands before this member applies them, as faulty memory does.
+	Misread func(command []byte) []byte
 	// Clock is the wall clock of the archive and of the local history.
 	Clock func() time.Time
 }

@@ -51,8 +51,8 @@ func (h *Host) applier() {
 		case <-h.life.stop:
 			return
 		case <-wait:
-		case r := <-up.compact.hashed:
-			up.compact.hashDone(r)
+		case err := <-up.compact.read:
+			up.compact.readDone(err)
 		case <-up.index.pause:
 			up.index.pauseOver()
 		case <-up.pause:

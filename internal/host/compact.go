@@ -10,40 +10,14 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
-// compactions is what callers can learn about compactions: their hashes, and up to which revision
-// old records are removed.
-type compactions struct {
-	mu       sync.Mutex
-	hashes   machine.KVHashes
-	finished milestone
-}
+// compactions tells callers up to which revision old records are removed.
+type compactions struct{ finished milestone }
 
-// reset starts over when a database is put into use.
-func (c *compactions) reset(finished int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.hashes = nil
+func (c *compactions) done(finished int64) {
 	c.finished.reach(uint64(max(0, finished))) // it is -1 before the first compaction
-}
-
-func (c *compactions) done(h *machine.KVHash, finished int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if h != nil {
-		c.hashes.Add(*h)
-	}
-	c.finished.reach(uint64(max(0, finished)))
-}
-
-// hash returns a stored hash, as machine.KVHashes.At does.
-func (c *compactions) hash(rev int64, compacted *int64) (machine.KVHash, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.hashes.At(rev, compacted)
 }
 
 // AwaitCompaction waits until the old records of the compaction at rev are removed, durably, and
@@ -63,24 +37,18 @@ func (h *Host) awaitRemoval(ctx context.Context, rev int64) error {
 	return h.compactions.finished.await(ctx, h.life.stop, uint64(max(0, rev)))
 }
 
-// compactor removes old records after a compaction. First a goroutine hashes the records, then the
-// applier removes the old ones in small steps between batches.
+// compactor removes old records after a compaction. First a goroutine reads them, then the
+// applier removes them in small steps between batches.
 type compactor struct {
 	host    *Host
 	of      *machine.Machine // what it works on; nil between compactions
-	hashing bool
-	hashed  chan compactHashed
-	result  *machine.KVHash
+	reading bool
+	read    chan error
 	steps   bool
 	held    bool // the first step waits for watchers, or for the local history
 	began   time.Time
 	removed int
 	wg      sync.WaitGroup
-}
-
-type compactHashed struct {
-	hash machine.KVHash
-	err  error
 }
 
 // due reports whether a step waits to be taken.
@@ -93,9 +61,9 @@ func (c *compactor) waits() bool { return c.steps && c.held }
 func (c *compactor) run() error {
 	h := c.host
 	if c.steps && c.of != h.machine() {
-		c.steps, c.result, c.of = false, nil, nil // the machine was replaced
+		c.steps, c.of = false, nil // the machine was replaced
 	}
-	if !c.hashing && !c.steps {
+	if !c.reading && !c.steps {
 		if _, _, pending := h.machine().Compaction(); pending {
 			c.begin()
 		}
@@ -125,12 +93,9 @@ func (c *compactor) run() error {
 		h.cfg.Metrics.CompactLast.SetToCurrentTime()
 		h.cfg.Logger.Info("finished scheduled compaction", "compact-revision",
 			h.machine().Compacted(), "took", took.String(), "removed", c.removed)
-		h.compactions.done(c.result, h.machine().Compacted())
+		h.compactions.done(h.machine().Compacted())
 		h.flushes.weigh.raise()
-		if hash := c.result; hash != nil {
-			h.loopBox.put(onLoop{func(r *replica.Replica) { r.Compacted(*hash) }})
-		}
-		c.steps, c.result, c.of = false, nil, nil
+		c.steps, c.of = false, nil
 		return c.run()
 	}
 	return nil
@@ -139,27 +104,18 @@ func (c *compactor) run() error {
 func (c *compactor) begin() {
 	c.of, c.began, c.removed = c.host.machine(), time.Now(), 0
 	c.held = true
-	hash := c.of.CompactionHash(c.host.paced)
-	if c.hashing, c.steps = hash != nil, hash == nil; c.hashing {
-		c.wg.Go(func() {
-			sum, err := hash()
-			c.hashed <- compactHashed{sum, err}
-		})
+	read := c.of.PrepareCompaction(c.host.paced)
+	c.reading, c.steps = read != nil, read == nil
+	if c.reading {
+		c.wg.Go(func() { c.read <- read() })
 	}
 }
 
-func (c *compactor) hashDone(r compactHashed) {
-	c.hashing, c.steps = false, true
-	if c.of != c.host.machine() || errors.Is(r.err, ErrStopping) {
-		return
+func (c *compactor) readDone(err error) {
+	c.reading, c.steps = false, true
+	if err != nil && c.of == c.host.machine() && !errors.Is(err, ErrStopping) {
+		c.host.cfg.Logger.Warn("failed to hash before compaction", "error", err.Error())
 	}
-	if r.err != nil {
-		c.host.cfg.Logger.Warn("failed to hash before compaction", "error", r.err.Error())
-		return
-	}
-	c.result = &r.hash
-	c.host.cfg.Logger.Info("storing new hash", "hash", r.hash.Hash, "revision", r.hash.Rev,
-		"compact-revision", r.hash.CompactRev)
 }
 
 func (c *compactor) stop() { c.wg.Wait() }

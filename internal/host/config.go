@@ -10,6 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -55,8 +56,9 @@ type Config struct {
 	// Moves returns more peer URLs of the members that the start has found. It may be nil.
 	Moves func(me cluster.ID, members []cluster.Member) map[cluster.ID][]string
 
-	Witnesses Witnesses
-	Notebook  Notebook
+	Witnesses  Witnesses
+	Notebook   Notebook
+	Quarantine Quarantine
 	// RaiseFormat keeps earlier releases out of the data directory. It may be nil.
 	RaiseFormat func(wire.Level) error
 
@@ -102,5 +104,8 @@ type Others interface {
 	Version(ctx context.Context, url string) (server, cluster string, err error)
 	HashKV(ctx context.Context, url string, of cluster.ID, rev int64,
 		compacted *int64) (*pb.HashKVResponse, error)
-	Digest(ctx context.Context, url string, of cluster.ID, index uint64) (uint32, error)
+	Digest(ctx context.Context, url string, of cluster.ID,
+		since, index uint64) (digest.Report, error)
+	// CatchUp returns when the member has applied all entries that were committed before the call.
+	CatchUp(ctx context.Context, url string) error
 }

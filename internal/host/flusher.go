@@ -38,6 +38,7 @@ func (h *Host) flusher() {
 		case <-h.flushes.flush:
 			h.flush()
 		case <-h.flushes.measure:
+			h.saveQuarantine()
 			h.removeRetired()
 			h.measure()
 			h.checkDisk()

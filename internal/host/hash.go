@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -10,8 +9,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
-// maxScans is how many scans for hashes run at a time. Further ones wait. The hash of a compaction
-// does not count.
+// maxScans is how many scans for hashes run at a time. Further ones wait. The read before a
+// compaction does not count.
 const maxScans = 2
 
 // HashKV hashes the keyspace at a revision, 0 for the present one (v3-grpc.md section 16.6).
@@ -22,7 +21,7 @@ func (h *Host) HashKV(ctx context.Context, rev int64) (machine.KVHash, error) {
 // HashAfter is HashKV for a comparison, which needs the hash after the compaction at a certain
 // revision; nil stands for any. If this member cannot give that hash, it reads nothing.
 func (h *Host) HashAfter(ctx context.Context, rev int64, compacted *int64) (machine.KVHash, error) {
-	hash, ok := h.compactions.hash(rev, compacted)
+	hash, ok := h.View().KnownHash(rev, compacted)
 	if ok {
 		return hash, nil
 	}
@@ -32,11 +31,12 @@ func (h *Host) HashAfter(ctx context.Context, rev int64, compacted *int64) (mach
 		return hash, err
 	}
 	defer records.Release()
-	if err := cmp.Or(state.KV.CheckRev(rev), state.CheckCompacted(compacted)); err != nil {
+	compute, err := state.Hasher(rev, compacted)
+	if err != nil {
 		return hash, err
 	}
 	err = h.Scan(ctx, records, func(paced engine.View) (err error) {
-		hash, err = state.HashKV(paced, rev)
+		hash, err = compute(paced)
 		return err
 	})
 	return hash, err

@@ -121,7 +121,12 @@ func TestNoScanForALostCompactionHash(t *testing.T) {
 		l.scans(h).begun.Store(0)
 		_, err := h.HashAfter(t.Context(), rev, new(int64(-1)))
 		require.NoError(t, err)
-		h.compactions.reset(rev) // as after a restart
+		require.Zero(t, l.scans(h).begun.Load())
+
+		for range 10 {
+			putAndCompact(t, hs[0])
+		}
+		l.scans(h).begun.Store(0)
 		_, err = h.HashAfter(t.Context(), rev, new(int64(-1)))
 		require.Equal(t, wire.ErrCompacted, err)
 		require.Zero(t, l.scans(h).begun.Load())
@@ -132,7 +137,10 @@ func TestNoScanForALostCompactionHash(t *testing.T) {
 func TestComparisonAtTheCompactedRevision(t *testing.T) {
 	withData(t, func(t *testing.T, _ *lan, hs []*Host) {
 		putAndCompact(t, hs[0])
-		hs[1].compactions.reset(hs[1].KV().Rev()) // as after a heal
+		rev := hs[1].KV().Rev()
+		hash, err := hs[1].HashAfter(t.Context(), rev, &rev)
+		require.NoError(t, err)
+		require.Equal(t, rev, hash.CompactRev)
 		require.NoError(t, compareData(t, hs[1]))
 	})
 }

@@ -27,6 +27,9 @@ func (h *Host) LogFailed() <-chan error { return h.life.logFailed }
 
 func (h *Host) healthChanged(e *replica.HealthChanged) {
 	close(*h.healthChange.Swap(new(make(chan struct{}))))
+	if e.To.Cause == wire.CauseCorrupt || e.From.Cause == wire.CauseCorrupt {
+		h.flushes.measure.raise() // it saves the quarantine
+	}
 	switch from, to := e.From.Cause, e.To.Cause; {
 	case from == to || to == wire.CauseStarting:
 	case e.To.Quarantined:

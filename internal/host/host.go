@@ -126,7 +126,7 @@ func Start(cfg Config) (*Host, error) {
 	h.hub = watch.NewHub(h, v.KV.Rev())
 	h.paths = watch.NewPaths(h, v.Tree.Index)
 	h.effective.reach(v.Applied)
-	h.compactions.reset(h.machine().Compacted())
+	h.compactions.done(h.machine().Compacted())
 	h.shared.SetUnweighed(true)
 	h.limitIndex(v)
 	h.measure()
@@ -173,6 +173,7 @@ func (h *Host) newReplica(rec *wal.Recovered) (*replica.Replica, error) {
 		Entries:        rec.Entries,
 		Remembered:     cfg.Witnesses.Remembered,
 		Notes:          cfg.Notebook.Saved,
+		BadData:        cfg.Quarantine.Saved,
 		Start:          replica.Position{Index: rec.Start.Index, Term: rec.Start.Term},
 		View:           h.View(),
 		FirstID:        firstID(cfg.MemberID, h.start),

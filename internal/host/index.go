@@ -46,7 +46,13 @@ func (k *indexKeeper) prefetch() {
 // due reports whether a step waits to be taken.
 func (k *indexKeeper) due() bool { return k.host.machine().IndexDue(k.maySave()) }
 
-func (k *indexKeeper) maySave() bool { return k.pause == nil && !k.host.shared.DiskFull() }
+// maySave lets a compaction go first. The flush after a save would write records that are about to
+// be removed, and their deletions would then draw all tables into one merge.
+func (k *indexKeeper) maySave() bool {
+	m := k.host.machine()
+	_, _, compacting := m.Compaction()
+	return k.pause == nil && !k.host.shared.DiskFull() && (!compacting || m.SaveOverdue())
+}
 
 // run takes one step, if one is due.
 func (k *indexKeeper) run() error {

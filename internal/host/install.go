@@ -160,7 +160,7 @@ func (h *Host) replace(mc *machine.Machine) {
 	h.life.halt.Store(nil)
 	h.loopBox.put(replaced{v})
 	h.own(mc.Engine().Monitor())
-	h.compactions.reset(mc.Compacted())
+	h.compactions.done(mc.Compacted())
 	if !sabotage.On(h.cfg.Sabotage.NoJump) {
 		h.hub.Jump(v.KV.Rev())
 	}

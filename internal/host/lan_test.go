@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -261,12 +261,22 @@ func (o lanOthers) Version(context.Context, string) (server, cluster string, err
 	return "3.7.0", "3.7.0", nil
 }
 
-func (o lanOthers) Digest(_ context.Context, url string, _ cluster.ID, i uint64) (uint32, error) {
+func (o lanOthers) Digest(
+	_ context.Context, url string, _ cluster.ID, since, index uint64,
+) (digest.Report, error) {
 	h, err := o.host(url)
 	if err != nil {
-		return 0, err
+		return digest.Report{}, err
 	}
-	return h.View().Digest(i)
+	return h.View().DigestReport(since, index)
+}
+
+func (o lanOthers) CatchUp(ctx context.Context, url string) error {
+	h, err := o.host(url)
+	if err != nil {
+		return err
+	}
+	return h.Read(ctx)
 }
 
 func (o lanOthers) HashKV(
@@ -277,5 +287,6 @@ func (o lanOthers) HashKV(
 		return nil, err
 	}
 	x, err := h.HashAfter(ctx, rev, compacted)
-	return &pb.HashKVResponse{Hash: x.Hash, HashRevision: x.Rev, CompactRevision: x.CompactRev}, err
+	return &pb.HashKVResponse{Hash: x.Hash, HashRevision: x.Rev, CompactRevision: x.CompactRev,
+		Header: &pb.ResponseHeader{Revision: h.KV().Rev()}}, err
 }

@@ -91,6 +91,13 @@ func (h *Host) observe(e replica.Event) {
 	case *integrity.DiffersBesideEtcd:
 		log.Error("members hold different data: run `cairn ctl check --against`; cairn raises no "+
 			"alarm beside an etcd", "suspected-member-ids", cluster.Join(e.Members), "revision", e.Rev)
+	case *integrity.Incomparable:
+		if len(e.Members) == 0 {
+			log.Info("no member is reported as incomparable any more")
+			return
+		}
+		log.Warn("the data of members cannot be compared with those of this one: run `cairn doctor`",
+			"remote-peer-ids", cluster.Join(e.Members))
 	case *replica.IndexFull:
 		h.logIndexFull(e.Index)
 	case *replica.AlarmWithdrawn:

@@ -49,6 +49,16 @@ func (w timedWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// Get implements engine.View. A long series of calls ends like a scan.
+func (u pacedView) Get(s engine.Space, key []byte) ([]byte, bool, error) {
+	select {
+	case <-u.quit:
+		return nil, false, ErrStopping
+	default:
+		return u.View.Get(s, key)
+	}
+}
+
 // Scan implements engine.View.
 func (u pacedView) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error {
 	began, waited, read := time.Now(), u.waited.Load(), 0

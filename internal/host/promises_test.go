@@ -18,6 +18,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -287,12 +288,17 @@ type otherHashes struct{ Others }
 func (otherHashes) HashKV(
 	_ context.Context, _ string, _ cluster.ID, rev int64, _ *int64,
 ) (*pb.HashKVResponse, error) {
-	return &pb.HashKVResponse{Hash: 7, HashRevision: rev, CompactRevision: -1}, nil
+	return &pb.HashKVResponse{Hash: 7, HashRevision: rev, CompactRevision: -1,
+		Header: &pb.ResponseHeader{Revision: rev}}, nil
 }
 
-func (otherHashes) Digest(context.Context, string, cluster.ID, uint64) (uint32, error) {
-	return 0, wire.ErrCompacted
+func (otherHashes) Digest(
+	context.Context, string, cluster.ID, uint64, uint64,
+) (digest.Report, error) {
+	return digest.Report{}, wire.ErrCompacted
 }
+
+func (otherHashes) CatchUp(context.Context, string) error { return nil }
 
 func (otherHashes) Version(context.Context, string) (server, cluster string, err error) {
 	return "3.7.0", "3.7.0", nil

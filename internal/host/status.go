@@ -65,6 +65,17 @@ func (h *Host) SparesEtcd() bool { return h.shared.Status().SparesEtcd }
 
 func (h *Host) Damaged() bool { return h.shared.Status().Damaged }
 
+// Incomparable returns the connected members whose data this one has failed to compare.
+func (h *Host) Incomparable() []cluster.ID {
+	if last := h.shared.Status().Incomparable; last != nil {
+		return last.Members
+	}
+	return nil
+}
+
+// DatabaseFull reports whether this member refuses writes in the place of the alarm NOSPACE.
+func (h *Host) DatabaseFull() bool { return h.shared.FullWithoutAlarm(h.View()) }
+
 // Committed is the last committed log index this member knows of.
 func (h *Host) Committed() uint64 { return max(h.shared.Committed(), h.machine().View().Applied) }
 

@@ -20,6 +20,7 @@ func (h *Host) Stop() error {
 		h.log.drain()
 		h.saveProgress(h.rounds.r.Witness().Others)
 		h.saveNotes()
+		h.saveQuarantine()
 		if err = h.finish(); vfs.IsNoSpace(err) {
 			err = nil // the next start replays the log
 		}

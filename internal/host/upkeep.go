@@ -19,7 +19,7 @@ type upkeep struct {
 }
 
 func newUpkeep(h *Host) *upkeep {
-	return &upkeep{host: h, compact: compactor{host: h, hashed: make(chan compactHashed, 1)},
+	return &upkeep{host: h, compact: compactor{host: h, read: make(chan error, 1)},
 		index: indexKeeper{host: h}, pacer: pace.New(h.requests)}
 }
 

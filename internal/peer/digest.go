@@ -4,19 +4,30 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strconv"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // DigestPath is the page with the digest of a member's state at a log index. It has level 2.
 const DigestPath = "/cairn/digest"
 
-// DigestHandler serves DigestPath. digest has the errors of machine.View.Digest.
-func DigestHandler(of cluster.ID, digest func(index uint64) (uint32, error)) http.HandlerFunc {
+// headerKeyspace has the version 1, Since and Keyspace of a digest.Report. The releases up to 0.7.0
+// neither send nor read it.
+const (
+	headerKeyspace = "X-Cairn-Keyspace"
+	keyspaceForm   = "1 %d %d"
+)
+
+// DigestHandler serves DigestPath. report has the errors of machine.View.DigestReport.
+func DigestHandler(
+	of cluster.ID, report func(since, index uint64) (digest.Report, error),
+) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get(headerCluster) != of.String() {
 			http.Error(w, errOtherCluster.Error(), http.StatusPreconditionFailed)
@@ -27,14 +38,21 @@ func DigestHandler(of cluster.ID, digest func(index uint64) (uint32, error)) htt
 			http.Error(w, "index must be a number", http.StatusBadRequest)
 			return
 		}
-		switch sum, err := digest(index); {
+		since, err := strconv.ParseUint(cmp.Or(r.URL.Query().Get("since"), "0"), 10, 64)
+		if err != nil {
+			http.Error(w, "since must be a number", http.StatusBadRequest)
+			return
+		}
+
+		switch d, err := report(since, index); {
 		case errors.Is(err, wire.ErrFutureRev):
 			http.Error(w, "the entry is not applied yet", http.StatusTooEarly)
 		case err != nil:
 			http.Error(w, "the entry is too old", http.StatusConflict)
 		default:
 			w.Header().Set(headerCluster, r.Header.Get(headerCluster))
-			_, _ = io.WriteString(w, strconv.FormatUint(uint64(sum), 10))
+			w.Header().Set(headerKeyspace, fmt.Sprintf(keyspaceForm, d.Since, d.Keyspace))
+			_, _ = io.WriteString(w, strconv.FormatUint(uint64(d.Tables), 10))
 		}
 	}
 }
@@ -42,25 +60,35 @@ func DigestHandler(of cluster.ID, digest func(index uint64) (uint32, error)) htt
 // Digest returns the digest of a member's state at a log index. The error is ErrFutureRev if the
 // member has not applied this entry yet.
 func (c *Client) Digest(
-	ctx context.Context, url string, of cluster.ID, index uint64,
-) (uint32, error) {
-	a, err := c.ask(ctx, http.MethodGet, url, DigestPath+"?index="+strconv.FormatUint(index, 10),
-		http.Header{headerCluster: {of.String()}}, nil)
+	ctx context.Context, url string, of cluster.ID, since, index uint64,
+) (d digest.Report, _ error) {
+	path := fmt.Sprintf("%s?index=%d&since=%d", DigestPath, index, since)
+	a, err := c.ask(ctx, http.MethodGet, url, path, http.Header{headerCluster: {of.String()}}, nil)
 	switch {
 	case err != nil:
-		return 0, err
+		return d, err
 	case a.status == http.StatusTooEarly:
-		return 0, wire.ErrFutureRev
+		return d, wire.ErrFutureRev
 	case a.status != http.StatusOK:
-		return 0, a.unexpected()
+		return d, a.unexpected()
 	}
 	// The number of a web page must not raise the alarm CORRUPT. Up to 0.4.0, only the list of
 	// members names the cluster.
 	if !a.ofMember() {
 		if id, _, err := c.Members(ctx, url); err != nil || id != of {
-			return 0, cmp.Or(err, errOtherCluster)
+			return d, cmp.Or(err, errOtherCluster)
 		}
 	}
 	sum, err := strconv.ParseUint(string(a.body), 10, 32)
-	return uint32(sum), err
+	d.Tables = uint32(sum)
+	_, unknown := fmt.Sscanf(a.head.Get(headerKeyspace), keyspaceForm, &d.Since, &d.Keyspace)
+	d.HasKeyspace = unknown == nil && d.Since <= index
+	return d, err
+}
+
+// CatchUp returns when a member has applied all entries that were committed before the call. The
+// question about a downgrade is the only linearizable read on the peer port of an etcd.
+func (c *Client) CatchUp(ctx context.Context, url string) error {
+	_, err := c.DowngradeEnabled(ctx, url)
+	return err
 }

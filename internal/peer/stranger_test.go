@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
@@ -104,7 +105,7 @@ func asksStranger(t *testing.T, at string) {
 	require.Error(t, err)
 	_, err = c.HashKV(ctx, at, testCluster, 1, nil)
 	require.Error(t, err)
-	_, err = c.Digest(ctx, at, testCluster, 1)
+	_, err = c.Digest(ctx, at, testCluster, 0, 1)
 	require.Error(t, err)
 	_, err = c.Witness(ctx, testCluster, cluster.Member{ID: 2, PeerURLs: []string{at}})
 	require.Error(t, err)
@@ -129,7 +130,7 @@ func TestChecksumsOfAnotherCluster(t *testing.T) {
 		at := memnet.HTTPServer(t, mux).URL
 		c := NewClient(nil, nil, time.Second).Via(memnet.DialContext)
 		defer c.Close()
-		_, err := c.Digest(t.Context(), at, testCluster+1, 1)
+		_, err := c.Digest(t.Context(), at, testCluster+1, 0, 1)
 		require.ErrorIs(t, err, errOtherCluster)
 		_, err = c.HashKV(t.Context(), at, testCluster+1, 1, nil)
 		require.ErrorIs(t, err, wire.ErrClusterIDMismatch)
@@ -144,9 +145,9 @@ func TestDigestOfAnEarlierRelease(t *testing.T) {
 		mux.Handle(DigestPath, answering(200, "7"))
 		c := NewClient(nil, nil, time.Second).Via(memnet.DialContext)
 		defer c.Close()
-		sum, err := c.Digest(t.Context(), memnet.HTTPServer(t, mux).URL, testCluster, 1)
+		sum, err := c.Digest(t.Context(), memnet.HTTPServer(t, mux).URL, testCluster, 0, 1)
 		require.NoError(t, err)
-		require.EqualValues(t, 7, sum)
+		require.Equal(t, digest.Report{Tables: 7}, sum)
 	})
 }
 

@@ -14,11 +14,13 @@ import (
 func newChecker(r *Replica) *integrity.Checker {
 	cfg := integrity.Config{ID: r.cfg.ID, CompareEvery: r.cfg.CompareEvery,
 		CheckEvery: r.cfg.CheckEvery, CheckAtStart: r.cfg.CheckAtStart,
+		BadData:         r.cfg.BadData && !integrity.Alarmed(r.view, r.cfg.ID),
 		CompareUnsteady: r.cfg.Sabotage.CompareUnsteady}
 	return integrity.NewChecker(cfg, integrity.Member{
 		Self: func() integrity.Self {
 			return integrity.Self{Roster: r.roster(), Leader: r.leader, LeadTerm: r.leadTerm,
-				Open: r.open, Alone: r.members.alone, InUse: r.shared.InUse()}
+				Open: r.open, Alone: r.members.alone, InUse: r.shared.InUse(),
+				Damaged: r.damage.found}
 		},
 		Polls:  &r.polls,
 		Report: func(e any) { r.event(e) },
@@ -30,9 +32,6 @@ func newChecker(r *Replica) *integrity.Checker {
 
 // Replied brings a member's answer to a question of Output.Ask.
 func (r *Replica) Replied(now time.Duration, a poll.Reply) { r.polls.Replied(now, a) }
-
-// Compacted tells that a compaction has left behind this hash of what was there before.
-func (r *Replica) Compacted(h machine.KVHash) { r.checker.Compacted(h) }
 
 // CompareData answers t with the result of [integrity.Checker.Compare]. The deadline of the ticket
 // does not count: each question has its own.

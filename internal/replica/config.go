@@ -41,11 +41,11 @@ type Settings struct {
 	DowngradeEvery time.Duration
 	// Retention is how much history the leader keeps.
 	Retention Retention
-	// CompareEvery is the time between two comparisons of the hashes that compactions leave behind;
-	// 0 stands for none (--compact-hash-check-time).
+	// CompareEvery is the time between two light checks (--compact-hash-check-time). With 0,
+	// members compare their data only as CheckEvery and CheckAtStart say.
 	CompareEvery time.Duration
 	// CheckEvery is the time between two comparisons of the members' present data; 0 stands for
-	// none (--corrupt-check-time).
+	// a time that follows the size (--corrupt-check-time).
 	CheckEvery time.Duration
 	// CheckAtStart is how large a database, in bytes, is compared with the others' after a start.
 	CheckAtStart int64
@@ -78,6 +78,8 @@ type Config struct {
 	// Notes are those of the last run, from Shared.Notes.
 	Notes notes.Notes
 
+	// BadData is Status.BadData of the last run.
+	BadData bool
 	// View is the state of the machine after the log was replayed up to Applied.
 	View *machine.View
 	// FirstID is where the IDs of this member's commands and reads begin. No other life of any

@@ -67,23 +67,28 @@ func (e *HealthChanged) String() string {
 		e.To.Cause, e.To.Stage, e.To.Slow, e.To.MustNotLead)
 }
 
+// quarantined reports whether this member stays out of service without an alarm. A learner has no
+// clients, and the clients of an only voter have no other place.
+func (r *Replica) quarantined() bool {
+	return !r.members.learner && !r.members.onlyVoter &&
+		(r.checker.Differs() || (r.damage.alarmDue && r.roster().SparesEtcd()))
+}
+
 // judgeHealth gives the facts to the tracker, and carries out its verdict. It runs in each Work.
 func (r *Replica) judgeHealth(now time.Duration) {
 	j, old, commit := &r.judging, r.judging.verdict, r.node.KnownCommit()
 	if old.Cause == wire.CauseStarting && r.open {
 		r.node.ResetContact()
 	}
-	// A learner has no clients, and the clients of an only voter have no other place.
-	quarantined := !r.members.learner && !r.members.onlyVoter &&
-		(r.checker.Differs() || r.damage.alarmDue && r.roster().SparesEtcd())
+	quarantined, corrupt := r.quarantined(), r.view.Corrupt(r.cfg.ID)
 	v := j.tracker.Observe(now, &health.Facts{Quarantined: quarantined,
-		Corrupt: r.view.Corrupt(r.cfg.ID), CannotWrite: r.failure() != nil, Starting: !r.open,
+		Corrupt: corrupt, CannotWrite: r.failure() != nil, Starting: !r.open,
 		NoQuorum: r.node.LostContact(), Backlog: commit > r.view.Applied+r.shared.applyGap,
 		Writing: r.writing > 0, Leads: r.leadTerm != 0, Term: r.node.Term(), Commit: commit,
 		AppliedTerm: r.appliedTerm, Applied: r.view.Applied, Reports: j.reports,
 		Voters: r.members.voters,
 	})
-	r.node.SetQuarantined(quarantined && r.failure() == nil)
+	r.node.SetQuarantined((quarantined || corrupt) && r.failure() == nil)
 	if v.MustNotLead != old.MustNotLead && !sabotage.On(r.cfg.Sabotage.StalledLeaders) {
 		r.node.SetStalled(v.MustNotLead)
 		r.queued = true

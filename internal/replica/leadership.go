@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -32,6 +33,10 @@ type Status struct {
 	SparesEtcd bool
 	// Damaged is set if it has found that its data are wrong, with an alarm or without.
 	Damaged bool
+	// BadData is set while a quarantine or an alarm says so. Store it for Config.BadData.
+	BadData bool
+	// Incomparable is nil unless the comparisons of this member keep missing others.
+	Incomparable *integrity.Incomparable
 	// Failure is why this member cannot write now, nil if it can.
 	Failure *Failure
 	// Verdict is whether this member can serve its clients.
@@ -153,6 +158,8 @@ func (r *Replica) cutOff() error {
 }
 
 func (r *Replica) status() Status {
+	verdict := r.judging.verdict.Verdict
+	verdict.Quarantined = r.quarantined() // also before the first Work
 	return Status{
 		Term:        r.node.Term(),
 		Leader:      r.leader,
@@ -166,7 +173,10 @@ func (r *Replica) status() Status {
 		Damaged:     r.damage.found || r.checker.Differs(),
 		Failure:     r.failure(),
 		Health:      r.judging.refusing,
-		Verdict:     r.judging.verdict.Verdict,
+		Verdict:     verdict,
+
+		BadData:      verdict.Quarantined || r.checker.Differs() || r.view.Corrupt(r.cfg.ID),
+		Incomparable: r.checker.Incomparable(),
 	}
 }
 
@@ -174,7 +184,7 @@ func (r *Replica) status() Status {
 // the same Work leave this member.
 func (r *Replica) publishStatus() {
 	if s := r.status(); s != *r.shared.status.Load() {
-		r.shared.status.Store(&s)
+		r.shared.status.Store(new(s)) // with &s, each call would allocate
 	}
 	r.shared.committed.Store(r.node.Status().Commit)
 	bad := &r.cfg.Sabotage

@@ -319,7 +319,7 @@ func (r *Replica) RefreshView(v *machine.View) {
 // Replaced tells that another database is in use: that of a snapshot, or one from another member.
 func (r *Replica) Replaced(now time.Duration, v *machine.View) {
 	r.setView(v)
-	r.checker.Replaced()
+	r.checker.Replaced(r.quarantined())
 	r.forgetDamage()
 	r.marked = max(r.marked, v.Applied) // a heal flushes
 	r.resetDeadlines(now)

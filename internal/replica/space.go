@@ -111,6 +111,14 @@ func (s *Shared) noSpaceAlarm(v *machine.View) *pb.AlarmRequest {
 	return s.ownNoSpace()
 }
 
+// FullWithoutAlarm reports whether only an etcd keeps this member from raising NOSPACE. A guest has
+// no writers.
+func (s *Shared) FullWithoutAlarm(v *machine.View) bool {
+	status := s.Status()
+	return status.SparesEtcd && !status.Guest && !s.unweighed.Load() &&
+		(s.flushedRoom().Full() || s.Index(v).Full())
+}
+
 // ownNoSpace returns the request for this member's alarm, and notes that the member has asked.
 func (s *Shared) ownNoSpace() *pb.AlarmRequest {
 	s.raised.Store(true)

@@ -412,9 +412,8 @@ func (a *actor) step() (busy bool) {
 	a.answer(out.Answers)
 	for _, q := range out.Ask {
 		if q.Kind == poll.AskDigest {
-			sum, err := s.actor(s.name(q.To)).machine.View().Digest(q.Index)
-			a.r.Replied(s.now, poll.Reply{Question: q, Err: err,
-				Hash: machine.KVHash{Hash: sum}})
+			sum, err := s.actor(s.name(q.To)).machine.View().DigestReport(q.Since, q.Index)
+			a.r.Replied(s.now, poll.Reply{Question: q, Err: err, Digest: sum})
 			continue
 		}
 		a.r.Replied(s.now, poll.Reply{Question: q, Version: "3.7.0",

@@ -17,3 +17,15 @@ func (s *Server) notebook(of cluster.ID) host.Notebook {
 	return host.Notebook{Saved: saved,
 		Save: func(n notes.Notes) error { return dir.SaveNotes(of, n) }}
 }
+
+// quarantine reads whether the last run has found the data of the member to be wrong.
+func (s *Server) quarantine(member cluster.ID) host.Quarantine {
+	dir := s.cfg.Dir()
+	saved, err := dir.Quarantined(member)
+	if err != nil {
+		s.log.Warn("this member serves only after a majority has confirmed its data",
+			"error", err.Error())
+	}
+	return host.Quarantine{Saved: saved,
+		Save: func(bad bool) error { return dir.SetQuarantined(member, bad) }}
+}

@@ -183,7 +183,7 @@ func machineConfig(c *config.Config) machine.Config {
 	keyspace := mvcc.OptionsWithin(c.KeyspaceMemory())
 	keyspace.Parallel = onAllProcessors
 	return machine.Config{MinLeaseTTLSeconds: c.MinLeaseTTL(), MaxLearners: c.MaxLearners,
-		Keyspace: keyspace}
+		Keyspace: keyspace, Misread: c.Env().Misread}
 }
 
 // onAllProcessors calls f for 0 to n-1, and waits for all calls.
@@ -237,24 +237,25 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		return err
 	}
 	s.host, err = host.Start(host.Config{
-		MemberID:  cluster.ID(data.recovered.Metadata.NodeID),
-		ClusterID: cluster.ID(data.recovered.Metadata.ClusterID),
-		DataDir:   s.dir.DataDisk(),
-		FS:        s.fs,
-		SlowApply: cfg.WarningApplyDuration,
-		Sessions:  s.tokens,
-		Caller:    v3.CallerOf,
-		Machine:   data.machine,
-		Log:       data.log,
-		Recovered: data.recovered,
-		Logger:    s.log,
-		Metrics:   metrics,
-		Connect:   s.connect,
-		Peers:     data.plan.Cluster.Members,
-		Others:    s.others,
-		Stores:    s.databases,
-		Witnesses: s.process.Witnesses(data.plan),
-		Notebook:  s.notebook(cluster.ID(data.recovered.Metadata.ClusterID)),
+		MemberID:   cluster.ID(data.recovered.Metadata.NodeID),
+		ClusterID:  cluster.ID(data.recovered.Metadata.ClusterID),
+		DataDir:    s.dir.DataDisk(),
+		FS:         s.fs,
+		SlowApply:  cfg.WarningApplyDuration,
+		Sessions:   s.tokens,
+		Caller:     v3.CallerOf,
+		Machine:    data.machine,
+		Log:        data.log,
+		Recovered:  data.recovered,
+		Logger:     s.log,
+		Metrics:    metrics,
+		Connect:    s.connect,
+		Peers:      data.plan.Cluster.Members,
+		Others:     s.others,
+		Stores:     s.databases,
+		Witnesses:  s.process.Witnesses(data.plan),
+		Quarantine: s.quarantine(cluster.ID(data.recovered.Metadata.NodeID)),
+		Notebook:   s.notebook(cluster.ID(data.recovered.Metadata.ClusterID)),
 
 		LocalHistory: s.newLocalHistory(data.machine.View().KV.Rev()),
 

@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -120,11 +121,11 @@ func (p peerService) HashKV(
 	}, nil
 }
 
-func (p peerService) digest(index uint64) (uint32, error) {
+func (p peerService) digest(since, index uint64) (digest.Report, error) {
 	if p.isGuest() {
-		return 0, errGuest
+		return digest.Report{}, errGuest
 	}
-	return p.host.View().Digest(index)
+	return p.host.View().DigestReport(since, index)
 }
 
 // DowngradeEnabled reports whether the cluster still has to reach the version of a downgrade. An

@@ -148,6 +148,10 @@ func (s *Server) ownReport() survey.Report {
 	r.Certificates = s.tls.certificates()
 	// Before its first leader, a learner may not know yet what the voters run.
 	r.Guest, r.Damaged = s.host.Guest() && !s.host.LeaderSince().IsZero(), s.host.Damaged()
+	r.DatabaseFull = s.host.DatabaseFull()
+	for _, id := range s.host.Incomparable() {
+		r.Incomparable = append(r.Incomparable, id.String())
+	}
 	r.History, r.Index, r.EtcdSize = s.historyReport(), s.indexReport(), s.etcdSize()
 	s.life.Describe(&r)
 	r.Waiting = waitingReport(s.queues())

@@ -69,6 +69,8 @@ func (v Visit) Outage() string {
 		return Reason(v.Err)
 	case r.DiskFull:
 		return "disk full"
+	case r.DatabaseFull:
+		return "database full"
 	case r.Failure != "":
 		return r.Failure
 	case len(r.Alarms) > 0:

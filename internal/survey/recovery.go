@@ -23,7 +23,7 @@ type ArchiveLead struct {
 
 // Recovery is the verdict on a recovery from the data of one member.
 type Recovery struct {
-	// Refusal is set if the cluster has a quorum. Nobody can overrule it.
+	// Refusal is set if a majority of the voters runs. Nobody can overrule it.
 	Refusal string
 	// Objections name a better source, or members that may still serve. The operator can overrule
 	// them, so the list is complete.
@@ -69,10 +69,35 @@ func quorumIn(visits []Visit, reports []*Report) string {
 		return slices.ContainsFunc(visits, func(v Visit) bool { return v.Report != nil && v.at(m) })
 	}
 	// Only the lists of the others count: the survivor may have an outdated one.
-	if slices.ContainsFunc(reports[1:], func(r *Report) bool { return r.quorumOf(answers) }) {
+	quorumOf := func(counts func(Member) bool) bool {
+		return slices.ContainsFunc(reports[1:], func(r *Report) bool { return r.quorumOf(counts) })
+	}
+	unfit := unfitToLead(reports)
+	fit := func(m Member) bool {
+		return answers(m) &&
+			!slices.ContainsFunc(unfit, func(o Member) bool { return o.ID == m.ID })
+	}
+
+	switch {
+	case quorumOf(fit):
 		return needless
+	case quorumOf(answers):
+		return fmt.Sprintf("a majority runs, but it has no leader that serves, and these members "+
+			"are damaged or cannot write: %s. They may have the only copy of the last writes, so "+
+			"start another member if you can. If none can come back, stop them, keep their files, "+
+			"and run the command on a sound member", namesOf(unfit))
 	}
 	return ""
+}
+
+func unfitToLead(reports []*Report) (unfit []Member) {
+	alarms := NewestAlarms(reports)
+	for _, r := range reports {
+		if r.Damaged || r.Failure != "" || slices.Contains(alarms, Alarm("CORRUPT", r.Member)) {
+			unfit = append(unfit, Member{ID: r.Member, Name: r.Name})
+		}
+	}
+	return unfit
 }
 
 // at reports whether the visit went to the peer port of a member.

@@ -137,3 +137,12 @@ func TestARehearsalHidesNoOtherTrouble(t *testing.T) {
 	v.Report.Archive.Promotion.Outlived = false
 	require.Equal(t, "a standby was promoted", v.Outage())
 }
+
+func TestAMajorityWithADamagedMemberIsNotCalledAQuorum(t *testing.T) {
+	visits := []Visit{survivor("a", 9, 3, 9), survivor("b", 9, 3, 9), survivor("c", 9, 3, 9)}
+	require.Contains(t, JudgeRecovery(visits).Refusal, "has a quorum")
+
+	visits[2] = survivor("c", 12, 3, 12, alarmFor("c"))
+	require.Contains(t, JudgeRecovery(visits).Refusal, "are damaged or cannot write: c.")
+	require.Empty(t, JudgeRecovery(visits[:2]).Refusal, "after the operator has stopped it")
+}

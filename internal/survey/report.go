@@ -73,6 +73,10 @@ type Report struct {
 	// found its data to be wrong. 0.4.0 and earlier send neither.
 	Guest   bool `json:"guest,omitempty"`
 	Damaged bool `json:"damaged,omitempty"`
+	// DatabaseFull is set if it refuses writes beside an etcd, in the place of the alarm NOSPACE.
+	// Incomparable are the members that its comparisons keep missing. 0.7.0 sends neither.
+	DatabaseFull bool     `json:"databaseFull,omitempty"`
+	Incomparable []string `json:"incomparable,omitempty"`
 
 	Health  *Health  `json:"health,omitempty"`  // nil for an etcd, and for 0.4.0 and earlier
 	Failure string   `json:"failure,omitempty"` // why the member cannot write

@@ -20,8 +20,6 @@ type applying struct {
 	open     map[int64]bool          // leases that the next election may prolong
 	asked    map[int64]bool          // leases that this leader has asked to revoke
 	renewing map[int64]int           // number of unanswered renewals of a lease on this member
-	hashed   *machine.KVHash         // hash for the compaction under way
-	hashes   machine.KVHashes        // of the last compactions
 }
 
 // hashEvery is the distance between the indexes at which the checks compare the members' whole
@@ -141,6 +139,9 @@ func (m *member) checkEffects(entries []*raftpb.Entry, eff *machine.Effects) {
 
 // publish sends the changes of applied entries to the watchers.
 func (m *member) publish(eff *machine.Effects) {
+	if m == m.s.misreader {
+		return
+	}
 	m.leaseEffects(eff.Leases)
 	m.hub.Publish(m.machine.View().KV.Rev(), eff.Changes)
 	m.paths.Publish(eff.Events)
@@ -158,17 +159,11 @@ func (m *member) compact() error {
 	if _, _, due := m.machine.Compaction(); !due {
 		return nil
 	}
-	if hash := m.machine.CompactionHash(func(v engine.View) engine.View { return v }); hash != nil {
-		sum, err := hash()
-		m.hashed = &sum
-		return err
+	read := m.machine.PrepareCompaction(func(v engine.View) engine.View { return v })
+	if read != nil {
+		return read()
 	}
-	_, done, err := m.machine.CompactStep(1 + m.w.rng.IntN(20))
-	if hash := m.hashed; done && hash != nil {
-		m.hashed = nil
-		m.hashes.Add(*hash)
-		m.onLoop(func() { m.replica.Compacted(*hash) })
-	}
+	_, _, err := m.machine.CompactStep(1 + m.w.rng.IntN(20))
 	return err
 }
 
@@ -206,7 +201,6 @@ func (m *member) replaced(mc *machine.Machine) {
 		fail("applied index", "%v: a snapshot moved the state back from index %d to %d", m, before,
 			mc.Applied())
 	}
-	m.hashed, m.hashes = nil, nil
 	m.resetLeases()
 }
 

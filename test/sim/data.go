@@ -62,6 +62,7 @@ func (m *member) openData() (*wal.Recovered, error) {
 	config.Keyspace.SaveAfter = 30
 	config.Keyspace.JournalFrom = [...]int64{1, 20, 1, 0}[(m.n+int(m.life))%4]
 	config.Keyspace.LargeDeletion = [...]int{0, 2}[m.n%2]
+	config.Misread = m.misreads.Read
 	config.Sabotage = m.s.sabotage.Machine
 	m.databases = dir.DatabasesOn(m.openEngine, config)
 	mc, err := m.databases.Open(rec.Start.Index)

@@ -162,7 +162,7 @@ func (m *member) observe(e replica.Event) {
 	case *replica.LeaseExpired:
 		m.asked[e.ID] = true
 	case *integrity.DataDiffers:
-		if m.s.rep.Spoilt == 0 {
+		if m.s.rep.Spoilt == 0 && m.s.misreader == nil {
 			fail("corrupt", "%v reports different data, but the data is equal: %s", m, line)
 		}
 	case *replica.DataLost:
@@ -247,23 +247,21 @@ func (m *member) ask(q poll.Question) {
 func (m *member) reply(q poll.Question) poll.Reply {
 	a := poll.Reply{Question: q, Version: serverVersion}
 	switch q.Kind {
-	case poll.AskHash:
+	case poll.AskHash, poll.AskReached:
 		a.Hash, a.Err = m.hash(q.Rev, &q.CompactRev)
 	case poll.AskDigest:
-		a.Hash.Hash, a.Err = m.machine.View().Digest(q.Index)
+		a.Digest, a.Err = m.machine.View().DigestReport(q.Since, q.Index)
 	}
 	return a
 }
 
 // hash returns the hash of the keyspace at a revision, after the compaction at compacted.
 func (m *member) hash(rev int64, compacted *int64) (machine.KVHash, error) {
-	if h, ok := m.hashes.At(rev, compacted); ok {
-		return h, nil
-	}
-	if err := m.machine.View().CheckCompacted(compacted); err != nil {
+	compute, err := m.machine.View().Hasher(rev, compacted)
+	if err != nil {
 		return machine.KVHash{}, err
 	}
 	records := m.machine.Engine().View()
 	defer records.Release()
-	return m.machine.View().HashKV(records, rev)
+	return compute(records)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -159,11 +160,22 @@ func (p *hostedLink) Version(ctx context.Context, url string) (server, _ string,
 }
 
 func (p *hostedLink) Digest(
-	ctx context.Context, url string, _ cluster.ID, index uint64,
-) (uint32, error) {
-	return ask(ctx, p.hosted, url, func(to *member, reply func(uint32, error)) {
-		reply(to.process.(*hosted).host.View().Digest(index))
+	ctx context.Context, url string, _ cluster.ID, since, index uint64,
+) (digest.Report, error) {
+	return ask(ctx, p.hosted, url, func(to *member, reply func(digest.Report, error)) {
+		reply(to.process.(*hosted).host.View().DigestReport(since, index))
 	})
+}
+
+func (p *hostedLink) CatchUp(ctx context.Context, url string) error {
+	_, err := ask(ctx, p.hosted, url, func(to *member, reply func(bool, error)) {
+		other := to.process.(*hosted)
+		_ = other.spawn(func() {
+			err := other.host.Read(other.ctx)
+			other.post(func() { reply(true, err) })
+		})
+	})
+	return err
 }
 
 func (p *hostedLink) HashKV(
@@ -173,8 +185,9 @@ func (p *hostedLink) HashKV(
 		other := to.process.(*hosted)
 		_ = other.spawn(func() {
 			h, err := other.host.HashAfter(other.ctx, rev, compacted)
+			header := &pb.ResponseHeader{Revision: other.host.KV().Rev()}
 			other.post(func() {
-				reply(&pb.HashKVResponse{Hash: h.Hash, HashRevision: h.Rev,
+				reply(&pb.HashKVResponse{Header: header, Hash: h.Hash, HashRevision: h.Rev,
 					CompactRevision: h.CompactRev}, err)
 			})
 		})

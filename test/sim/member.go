@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/watch"
+	"github.com/cairn-kv/cairn/test/misread"
 )
 
 const (
@@ -37,6 +38,8 @@ func (s *system) machineConfig() machine.Config {
 
 // member is one member with its disk, and what the checks know about it. A process runs it.
 type member struct {
+	misreads misread.Fault
+
 	s  *system
 	w  *world
 	n  int // its index in system.members
@@ -234,6 +237,8 @@ func (m *member) disturbStart() {
 	m.fs.Add(r)
 }
 
+const compareEvery = 5 * time.Second
+
 // config returns the configuration of the member's replica.
 func (m *member) config(rec *wal.Recovered) replica.Config {
 	p, v := &m.s.plan, m.machine.View()
@@ -264,7 +269,7 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 			},
 			Name:            m.id.Name,
 			Version:         serverVersion,
-			CompareEvery:    5 * time.Second,
+			CompareEvery:    compareEvery,
 			CheckEvery:      20 * time.Second,
 			CheckAtStart:    1 << 20,
 			StrictChecks:    p.strict,

@@ -162,6 +162,9 @@ func Run(o Options) (Report, error) {
 	return s.checked(o, func() {
 		s.play(o.Duration)
 		s.checkEnd()
+		if s.plan.spoil && !s.plan.etcd {
+			s.misreadPut()
+		}
 	})
 }
 

@@ -10,6 +10,8 @@ import (
 // system is one run: the members, the network, the clients and the truth that the checks compare
 // them with.
 type system struct {
+	misreader *member // of misreadPut
+
 	refusals  []uint64 // commands that clients may send again
 	handovers int      // of the leadership
 

@@ -155,7 +155,7 @@ func command(e *raftpb.Entry) (c wire.Command) {
 // wholeState is set, it also compares the member's whole state.
 func (t *truth) compare(m *member, wholeState bool) {
 	at := m.machine.Applied()
-	if at == 0 {
+	if at == 0 || m == t.s.misreader {
 		return
 	}
 	k := &t.known[at-1]

@@ -21,12 +21,15 @@ import (
 	"github.com/cairn-kv/cairn/internal/server"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/misread"
 )
 
 // Member is a machine with a disk, and the member that runs on it. Only the goroutine of the test
 // may start and stop it.
 type Member struct {
 	Name string
+	// Misreads makes the member skip or alter an entry.
+	Misreads misread.Fault
 
 	cluster *Cluster
 	addr    netip.Addr
@@ -73,6 +76,7 @@ func (m *Member) Start() {
 	cfg := c.options(m)
 	cfg.DataDir = m.dir
 	env := config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk, NoWindow: c.NoWindow}
+	env.Misread = m.Misreads.Read
 	if c.Counted {
 		env.Store = c.store
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/test/misread"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -16,6 +17,9 @@ type plan struct {
 	users  []user
 	faults []fault
 	clocks clockPlan
+	// misreads is what one member does with a last put, or "".
+	misreads  misread.Kind
+	misreader int
 	// bulk adds a plain client that puts large values during each fault.
 	bulk bool
 	// noisy adds a plain client that sends bursts of costly txns during each fault.
@@ -170,6 +174,7 @@ func draw(seed uint64) plan {
 	}
 	p.noisy = !p.quiet && oneIn(2)
 	p.clocks = drawClocks(r, len(p.faults))
+	p.misreads, p.misreader = pick(r, "", "", misread.Skips, misread.Alters), r.IntN(p.Voters)
 	return p
 }
 
@@ -182,6 +187,7 @@ func (p plan) String() string {
 		{"autopilot", p.Autopilot}, {"archive", p.Archive}, {"local history", p.LocalHistory},
 		{"proxy", p.Proxy}, {"little memory", p.LittleMemory}, {"bulk", p.bulk}, {"quiet", p.quiet},
 		{"idle", p.idle}, {"noisy", p.noisy},
+		{"a member " + string(p.misreads) + " a put", p.misreads != ""},
 	} {
 		if f.on {
 			on = append(on, f.name)

@@ -59,6 +59,7 @@ func carryOut(t *testing.T, p plan) record {
 	checkCaches()
 	r.checkData()
 	r.checkTimes()
+	r.misreadLastPut()
 	return r.record
 }
 

@@ -177,6 +177,11 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `无法使用更改后的文件（${v.files}），下次启动会失败：${v.error}`,
     "请放入该成员的正确文件，在此之前不要重启。目前它仍使用原来的内容。",
   ],
+  "database-full": () => [
+    "数据库或索引已满，因此拒绝客户端的写入",
+    "etcd 成员不受影响。请压缩，或调高 --quota-backend-bytes 或 --memory-limit 后重启该成员。",
+  ],
+  "not-compared": () => ["连续多次未能参与比较，无法确定其数据是否正确", "请检查它的日志和 peer URL，并手动比较。"],
   quarantined: () => [
     "数据已损坏，或与 etcd 成员不同，因此不再为客户端提供服务",
     "其他成员不受影响。请不要继续迁移，并保留它的数据目录。所有成员都在运行时，移除它，再用空数据目录加入一个 etcd。",

@@ -54,8 +54,12 @@ func (p *Pages) unhealthyReason(ctx context.Context, excluded []string, serializ
 		}
 		return "ALARM UNKNOWN"
 	}
-	if !serializable && p.DiskFull() && !slices.Contains(excluded, pb.AlarmType_NOSPACE.String()) {
+	switch {
+	case serializable || slices.Contains(excluded, pb.AlarmType_NOSPACE.String()):
+	case p.DiskFull():
 		return "DISK FULL"
+	case p.DatabaseFull():
+		return "DATABASE FULL"
 	}
 	if !serializable && p.Failed() == nil && p.Leader() == 0 {
 		return "RAFT NO LEADER"

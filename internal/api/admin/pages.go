@@ -28,6 +28,8 @@ type Backend interface {
 	Failed() error
 	// DiskFull reports whether the member refuses writes until a disk has space again.
 	DiskFull() bool
+	// DatabaseFull reports whether it refuses writes in the place of the alarm NOSPACE.
+	DatabaseFull() bool
 
 	MemberID() cluster.ID
 	Leader() cluster.ID // 0 if there is none

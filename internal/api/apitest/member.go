@@ -95,6 +95,7 @@ func (b *Member) View() *machine.View { return b.Machine.View() }
 
 func (b *Member) Read(context.Context) error    { return b.ReadErr }
 func (b *Member) Failed() error                 { return b.Failure }
+func (b *Member) DatabaseFull() bool            { return false }
 func (b *Member) DiskFull() bool                { return false }
 func (b *Member) MemberID() cluster.ID          { return b.ID }
 func (b *Member) ClusterID() cluster.ID         { return 0xc1 }

@@ -73,6 +73,8 @@ func Judge(visits []survey.Visit, now time.Time) []Finding {
 	j.absent()
 	j.network()
 	j.leader()
+	j.incomparable()
+	j.fullBesideEtcd()
 	j.space()
 	j.memory()
 	j.etcdQuota()

@@ -164,3 +164,20 @@ func compaction(h *survey.History, all bool) []string {
 	}
 	return []string{fmt.Sprintf("cairn compaction %d --physical --command-timeout 1h", upTo)}
 }
+
+// fullBesideEtcd finds the members that refuse writes without an alarm. The steps space and memory
+// tell what fills them.
+func (j *judge) fullBesideEtcd() {
+	for _, r := range j.reports {
+		if r.DatabaseFull {
+			j.add(Finding{
+				Code:   "database-full",
+				Severe: true,
+				Member: r.Member,
+				What:   "refuses the writes of its clients: its database or its index is full",
+				Advice: "the etcd members go on. Compact, or restart this member with a higher " +
+					"--quota-backend-bytes or --memory-limit",
+			})
+		}
+	}
+}

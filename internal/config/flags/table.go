@@ -112,10 +112,11 @@ func (t *table) cluster(c *config.Config) {
 		"Number of log entries to keep in memory for members that are behind.").
 		formerly("experimental-snapshot-catchup-entries", "experimental-snapshot-catch-up-entries")
 	t.add("compact-hash-check-time", duration(&c.CompactHashCheckTime),
-		"How often the leader checks that all members have the same data, after compactions.").
+		"How often the leader checks that all members have applied the same writes.").
 		formerly("experimental-compact-hash-check-time")
 	t.add("corrupt-check-time", duration(&c.CorruptCheckTime),
-		"How often the leader reads and compares all present data of all members. 0 turns it off.").
+		"How often the leader reads and compares all present data of all members. "+
+			"With 0, the time follows the size of the database.").
 		formerly("experimental-corrupt-check-time")
 	t.add("downgrade-check-time", duration(&c.DowngradeCheckTime),
 		"How often to check whether a downgrade has finished.").

@@ -26,6 +26,6 @@ func (c *Checker) noteDifference(v verdict, rev int64) {
 
 // confirms reports whether a comparison of the present keyspace has this member in its majority.
 func (c *Checker) confirms(own poll.Reply, v verdict) bool {
-	return own.Kind == poll.AskHash && v.matched && !v.unclear &&
+	return own.Kind == poll.AskHash && v.confirmed && !v.unclear &&
 		!slices.Contains(v.corrupt, c.cfg.ID)
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/replica/roster"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -33,7 +35,8 @@ func respond(c *Checker, now time.Duration, hashes [3]uint32) (asked int) {
 		asked++
 		reply := poll.Reply{Question: q,
 			Hash: machine.KVHash{Hash: hashes[q.To-1], CompactRev: q.CompactRev}}
-		if reply.Hash.Hash == down {
+		reply.Digest = digest.Report{Tables: reply.Hash.Hash, HasKeyspace: true, Since: q.Since}
+		if reply.Hash.Hash == down || q.Kind == poll.AskReached {
 			reply.Err = io.EOF
 		}
 		c.Polls.Replied(now, reply)
@@ -82,26 +85,24 @@ func TestAFollowerBesideEtcdComparesItsCompactions(t *testing.T) {
 		c, me := besideEtcd(t, Config{CompareEvery: time.Minute})
 		me.InUse = 1 // too large for the comparison at the start
 		c.CompareAtStart(0)
-		c.Compacted(machine.KVHash{Hash: 8, Rev: 5})
-		c.CompareRegularly(time.Hour, false)
-		require.Equal(t, 2, respond(c, time.Hour, [3]uint32{8, 7, 7}))
+		c.CompareRegularly(time.Minute, false)
+		require.Equal(t, 3, respond(c, time.Minute, [3]uint32{8, 7, 7}))
 		require.True(t, c.Differs())
-		c.CompareAtStart(time.Hour)
-		require.Equal(t, 3, respond(c, time.Hour, [3]uint32{present, 7, 7}))
+		c.CompareAtStart(time.Minute)
+		require.Equal(t, 3, respond(c, time.Minute, [3]uint32{present, 7, 7}))
 		require.Equal(t, differs, c.Differs(), "the present data decide")
 	}
 }
 
 func TestOneCompactionCausesOneQuarantine(t *testing.T) {
 	c, _ := besideEtcd(t, Config{CompareEvery: time.Minute})
-	c.Compacted(machine.KVHash{Hash: 8, Rev: 5})
-	c.CompareRegularly(time.Hour, false)
-	respond(c, time.Hour, [3]uint32{8, 7, down})
+	c.CompareRegularly(time.Minute, false)
+	respond(c, time.Minute, [3]uint32{8, 7, down})
 	require.True(t, c.Differs())
-	c.CompareAtStart(time.Hour)
-	respond(c, time.Hour, [3]uint32{7, 7, down})
-	c.CompareRegularly(2*time.Hour, false)
-	respond(c, 2*time.Hour, [3]uint32{8, 7, down})
+	c.CompareAtStart(time.Minute)
+	respond(c, time.Minute, [3]uint32{7, 7, down})
+	c.CompareRegularly(2*time.Minute, false)
+	respond(c, 2*time.Minute, [3]uint32{8, 7, down})
 	require.False(t, c.Differs(), "the present data have decided")
 }
 
@@ -119,23 +120,46 @@ func TestAQuarantineOutlastsTheLastEtcdUntilThereIsAnAlarm(t *testing.T) {
 	c.CompareAtStart(2 * time.Hour)
 	respond(c, 2*time.Hour, [3]uint32{8, 7, 7})
 	require.Equal(t, 1, alarms)
+	require.True(t, c.Differs(), "the proposal may get lost")
+	c.AlarmsChanged(nil, []machine.Alarm{alarmOf(1)})
 	require.False(t, c.Differs())
 }
 
-func TestAnotherDatabaseEndsAQuarantine(t *testing.T) {
-	c, _ := besideEtcd(t, Config{})
+func TestNeitherARestartNorAnotherDatabaseEndsAQuarantine(t *testing.T) {
+	c, me := besideEtcd(t, Config{BadData: true})
+	me.InUse = 1 // too large for the usual comparison at the start
+	require.True(t, c.Differs())
 	c.CompareAtStart(0)
 	respond(c, 0, [3]uint32{8, 7, 7})
+	c.Replaced(true)
 	require.True(t, c.Differs())
-	c.Replaced()
+
+	c.CompareAtStart(0)
+	respond(c, 0, [3]uint32{7, 7, down})
 	require.False(t, c.Differs())
+}
+
+func TestAnotherRevisionCountsOnlyIfItIsSeenTwice(t *testing.T) {
+	c, _ := besideEtcd(t, Config{})
+	c.Report = func(e any) { require.Equal(t, []cluster.ID{1}, e.(*DiffersBesideEtcd).Members) }
+	c.CompareAtStart(0)
+	// This member skips a write between the first two replies.
+	for _, newest := range [][3]poll.Newest{{2: poll.Higher}, {1: poll.Higher, 2: poll.Higher}} {
+		require.False(t, c.Differs())
+		for _, q := range c.Polls.Unsent(nil) {
+			c.Polls.Replied(0, poll.Reply{Question: q, Newest: newest[q.To-1]})
+		}
+	}
+	require.True(t, c.Differs())
 }
 
 func TestAGuestComparesOnlyAtItsStart(t *testing.T) {
 	c, me := besideEtcd(t, Config{CheckEvery: time.Minute})
 	me.View = withLearner(t, 1, true)
 	c.CompareRegularly(time.Hour, false)
-	require.Empty(t, c.Polls.Unsent(nil))
+	asked := c.Polls.Unsent(nil)
+	require.Len(t, asked, 1)
+	require.Equal(t, c.cfg.ID, asked[0].To, "it reads only its own data")
 }
 
 func TestTheEtcdDecidesATieOfDigests(t *testing.T) {

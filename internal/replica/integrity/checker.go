@@ -20,6 +20,7 @@ type Config struct {
 	CompareEvery time.Duration
 	CheckEvery   time.Duration
 	CheckAtStart int64
+	BadData      bool // the last run has ended with wrong data, and there is no alarm for that
 	// CompareUnsteady is a defect for tests: hashes count where equal data may have different ones.
 	CompareUnsteady bool
 }
@@ -31,6 +32,7 @@ type Self struct {
 	LeadTerm uint64     // 0 if it does not lead
 	Open     bool       // clients may come
 	Alone    bool
+	Damaged  bool  // a read of its database has failed
 	InUse    int64 // bytes of its database
 }
 
@@ -51,8 +53,7 @@ type Checker struct {
 	// it was asked. 0 stands for this member.
 	healed []*[]cluster.ID
 
-	newest     machine.KVHash // that a compaction has left behind here
-	comparedTo int64          // the revision of the last compaction that all members agree on
+	comparedTo int64 // the revision of the last compaction that all members agree on
 	lastHashes time.Duration
 	comparing  bool
 	// comparingStart is set while this member's data is compared after its start.
@@ -62,32 +63,52 @@ type Checker struct {
 	differs        bool // see Differs
 	postponed      bool // it has found a difference beside an etcd, and compares again after it
 	checking       bool // the members' present data are being compared
-	lastCheck      time.Duration
 
-	comparingDigests bool
-	lastDigests      time.Duration
+	// openedAt is the revision with which the database came into use.
+	openedAt int64
+
+	light  lightCheck
+	deep   deepSchedule
+	misses missCounts
 }
 
 // NewChecker returns the checker of a member that has just started.
-func NewChecker(cfg Config, m Member) *Checker { return &Checker{Member: m, cfg: cfg} }
+func NewChecker(cfg Config, m Member) *Checker {
+	return &Checker{Member: m, cfg: cfg, differs: cfg.BadData, openedAt: m.Self().View.KV.Rev()}
+}
 
 // CompareRegularly begins the periodic comparisons that are due. They are the duty of a leader that
 // acts. Beside an etcd, no leader can speak for this member. Every member calls it once a second.
 func (c *Checker) CompareRegularly(now time.Duration, acts bool) {
-	if me := c.Self(); !acts && (!me.Open || !me.SparesEtcd() || me.Guest() || c.differs) {
-		return
+	me := c.Self()
+	forItself := me.Open && me.SparesEtcd() && !me.Guest() && !c.differs
+	onDuty := (acts || forItself) && !me.Alone
+	if !onDuty && c.startDone {
+		c.forgetMisses()
 	}
-	c.compareCompactions(now)
-	c.compareDigestsOften(now)
-	c.comparePresent(now)
+	if onDuty {
+		c.compareCompactions(now)
+		c.compareDigestsOften(now)
+	}
+
+	compares := c.cfg.CompareEvery > 0 || c.cfg.CheckEvery > 0
+	switch {
+	case onDuty && compares:
+		c.comparePresent(now)
+	case me.Alone || me.Guest() || !compares: // nobody asks for its hash
+		c.readOwnData(now)
+	default:
+		c.deep.standBy(now)
+	}
 }
 
-// Compacted tells that a compaction has left behind this hash of what was there before.
-func (c *Checker) Compacted(h machine.KVHash) { c.newest = h }
-
-// Replaced makes sure that no hash of this member's former database is compared.
-func (c *Checker) Replaced() {
-	c.newest, c.differs, c.postponed = machine.KVHash{}, false, false
+// Replaced makes sure that no hash of this member's former database is compared. A quarantine
+// lasts until a majority has confirmed the new one.
+func (c *Checker) Replaced(quarantined bool) {
+	c.openedAt, c.postponed = c.Self().View.KV.Rev(), false
+	if c.differs || quarantined {
+		c.differs, c.startDone, c.nextStart = true, false, 0
+	}
 	c.leaveOut(0)
 }
 
@@ -98,6 +119,9 @@ func (c *Checker) AlarmsChanged(before, now []machine.Alarm) {
 		if a.Type == pb.AlarmType_CORRUPT && !slices.Contains(now, a) {
 			c.leaveOut(a.Member)
 		}
+	}
+	if c.differs && slices.Contains(now, alarmOf(c.cfg.ID)) {
+		c.differs = false // the alarm takes over
 	}
 }
 
@@ -124,7 +148,7 @@ func (c *Checker) ask(
 		for i, a := range all {
 			if slices.Contains(*healed, 0) || slices.Contains(*healed, a.To) ||
 				c.Self().Node.Hearing().Foreign(a.To) {
-				all[i].Err = ErrNotCompared
+				all[i] = poll.Reply{Question: a.Question, Err: ErrNotCompared}
 			}
 		}
 		done(now, all)
@@ -133,7 +157,11 @@ func (c *Checker) ask(
 
 // Alarmed reports whether a member has the alarm CORRUPT.
 func Alarmed(v *machine.View, id cluster.ID) bool {
-	return slices.Contains(v.Alarms, machine.Alarm{Member: id, Type: pb.AlarmType_CORRUPT})
+	return slices.Contains(v.Alarms, alarmOf(id))
+}
+
+func alarmOf(id cluster.ID) machine.Alarm {
+	return machine.Alarm{Member: id, Type: pb.AlarmType_CORRUPT}
 }
 
 // Alarm returns the command that raises or ends the alarm CORRUPT of a member.

@@ -10,47 +10,175 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// compareDigests compares the state that the hash of the keyspace does not cover: v2 keys, leases,
-// users and limits. It reads no disk. Members below level 2 have no digest.
-func (c *Checker) compareDigests(now time.Duration, done func(time.Duration, poll.Reply, verdict)) {
-	var able []cluster.ID
-	for _, id := range c.Self().Others() {
-		if c.Self().Peer(id).Level >= wire.Level2 {
-			able = append(able, id)
-		}
-	}
-	everybody := c.Self().AllHave(wire.Level2)
-	q := poll.Question{Kind: poll.AskDigest, Index: c.Self().View.Applied}
-	sum, _ := c.Self().View.Digest(q.Index) // a view has its own digest
-	own := poll.Reply{Question: q, Hash: machine.KVHash{Hash: sum, Rev: c.Self().View.KV.Rev()}}
+// lightCheck is the state of the regular comparison of digests, which reads no disk.
+type lightCheck struct {
+	running bool
+	ended   time.Duration
+	since   uint64 // all members have remembered their writes behind this entry
+	tied    bool   // digests have differed without a majority
+	// older are the members whose digests lack the keyspace: etcds, and cairns up to 0.7.0.
+	older []cluster.ID
+
+	rev       int64  // of this member, at the last check
+	probedAt  uint64 // the applied index at the last AskReached
+	doubtedAt int64  // the revision at which a reply to it has last caused a deep check
+}
+
+// digestResult is the outcome of compareDigests.
+type digestResult struct {
+	own poll.Reply
+	verdict
+	// placed are the members that had the revision of this one at the same entry.
+	placed []cluster.ID
+}
+
+// compareDigests compares the revisions, the recent writes, and the state that the hash of the
+// keyspace does not cover. Members below level 2 have no digest.
+func (c *Checker) compareDigests(
+	now time.Duration, tries int, done func(time.Duration, digestResult),
+) {
+	me := c.Self()
+	able := slices.DeleteFunc(me.Others(), func(id cluster.ID) bool {
+		return me.Peer(id).Level < wire.Level2
+	})
+	everybody := me.AllHave(wire.Level2)
+	report, _ := me.View.DigestReport(c.light.since, me.View.Applied) // a view has its own digest
+	q := poll.Question{Kind: poll.AskDigest, Since: report.Since, Index: me.View.Applied}
+	own := poll.Reply{Question: q, Digest: report, Hash: machine.KVHash{Rev: me.View.KV.Rev()}}
+
 	c.ask(now, q, able, func(now time.Duration, all []poll.Reply) {
-		v := c.judge(own.Hash, all)
+		since := q.Since
+		for _, a := range all {
+			if a.Err == nil && a.Digest.HasKeyspace {
+				since = max(since, a.Digest.Since)
+			}
+		}
+		c.light.since = since
+		if since > q.Since && tries > 1 { // a member has started later
+			c.compareDigests(now, tries-1, done)
+			return
+		}
+
+		c.noteOlder(all)
+		r := c.judgeDigests(own, all)
 		// A missing member may decide the tie later. That is no reason to stop all writes.
-		v.undecided = v.unclear && (!everybody || !v.complete)
-		done(now, own, v)
+		r.undecided = r.unclear && (!everybody || !r.complete)
+		done(now, r)
 	})
 }
 
-// compareDigestsOften compares the digests as often as the hashes of compactions.
+func (c *Checker) noteOlder(replies []poll.Reply) {
+	c.light.older = nil
+	for _, p := range c.Self().Peers {
+		if p.Etcd || (p.Cairn && p.Level < wire.Level2) {
+			c.light.older = append(c.light.older, p.ID)
+		}
+	}
+	for _, a := range replies {
+		if a.Err == nil && !a.Digest.HasKeyspace {
+			c.light.older = append(c.light.older, a.To)
+		}
+	}
+}
+
+// judgeDigests judges the two parts of the digests apart, because fewer members may have the second
+// one.
+func (c *Checker) judgeDigests(own poll.Reply, all []poll.Reply) digestResult {
+	r := digestResult{own: own}
+	tables, keyspaces := slices.Clone(all), slices.Clone(all)
+	for i, a := range all {
+		tables[i].Hash = machine.KVHash{Hash: a.Digest.Tables}
+		keyspaces[i].Hash = machine.KVHash{Hash: a.Digest.Keyspace}
+		switch {
+		case a.Err != nil || !a.Digest.HasKeyspace || a.Digest.Since != own.Since:
+			keyspaces[i].Err = ErrNotCompared
+		case a.Digest.Keyspace == own.Digest.Keyspace:
+			r.placed = append(r.placed, a.To)
+		}
+	}
+
+	ofTables := c.judge(machine.KVHash{Hash: own.Digest.Tables}, tables)
+	ofKeyspaces := c.judge(machine.KVHash{Hash: own.Digest.Keyspace}, keyspaces)
+	r.verdict, r.own.Hash.Hash = ofKeyspaces, own.Digest.Keyspace
+	if c.callsForAction(ofTables) || len(ofKeyspaces.suspects()) == 0 {
+		r.verdict, r.own.Hash.Hash = ofTables, own.Digest.Tables
+	}
+	r.missed = slices.DeleteFunc(ofKeyspaces.missed, func(id cluster.ID) bool {
+		return slices.Contains(c.light.older, id)
+	})
+	return r
+}
+
+// compareDigestsOften is the light check.
 func (c *Checker) compareDigestsOften(now time.Duration) {
-	if c.cfg.CompareEvery <= 0 || c.comparingDigests || now-c.lastDigests < c.cfg.CompareEvery {
+	l := &c.light
+	if c.cfg.CompareEvery <= 0 || l.running || now-l.ended < c.cfg.CompareEvery {
 		return
 	}
-	c.comparingDigests = true
-	c.compareDigests(now, func(end time.Duration, own poll.Reply, v verdict) {
-		c.comparingDigests, c.lastDigests = false, end
-		c.accuse(v, own.Hash)
+	l.running = true
+	c.compareDigests(now, compareTries, func(end time.Duration, r digestResult) {
+		c.countMisses(&c.misses.digests, r.missed)
+		c.accuse(r.verdict, r.own.Hash)
+		c.followTie(r.verdict)
+		c.probeOlder(end, func() { l.running, l.ended = false, end })
+	})
+}
+
+// followTie has the hashes decide what the digests cannot. An older member has only hashes, and a
+// member that comes back does not remember the writes before its start.
+func (c *Checker) followTie(v verdict) {
+	switch l := &c.light; {
+	case v.undecided && !v.explained && !l.tied:
+		l.tied = true
+		if len(l.older) > 0 {
+			c.deep.hurry()
+		}
+	case l.tied && v.complete && !v.unclear:
+		l.tied = false
+		c.deep.hurry()
+	}
+}
+
+// probeOlder asks the members without a digest of the keyspace for a revision that this one lacks.
+// It waits for a pause of the writes: a member that has the revision reads all its data.
+func (c *Checker) probeOlder(now time.Duration, done func()) {
+	l, v := &c.light, c.Self().View
+	rev, paused := v.KV.Rev(), l.rev == v.KV.Rev()
+	l.rev = rev
+	if !paused || len(l.older) == 0 || l.probedAt == v.Applied || l.doubtedAt == rev {
+		done()
+		return
+	}
+
+	l.probedAt = v.Applied
+	q := poll.Question{Kind: poll.AskReached, Rev: rev + 1, CompactRev: v.KV.CompactRev()}
+	c.ask(now, q, slices.Clone(l.older), func(_ time.Duration, all []poll.Reply) {
+		reached := slices.ContainsFunc(all, func(a poll.Reply) bool { return a.Err == nil })
+		if reached && c.Self().View.KV.Rev() == rev {
+			l.doubtedAt = rev
+			c.deep.hurry()
+		}
+		done()
 	})
 }
 
 // compareState compares the digests. If they show nothing new, it compares the present keyspace.
 func (c *Checker) compareState(now time.Duration, done func(time.Duration, poll.Reply, verdict)) {
-	c.compareDigests(now, func(now time.Duration, own poll.Reply, v verdict) {
-		if c.callsForAction(v) {
-			done(now, own, v)
+	c.compareDigests(now, compareTries, func(now time.Duration, r digestResult) {
+		acts := c.callsForAction(r.verdict)
+		olderMayDecide := r.undecided && len(c.light.older) > 0
+		if acts && !olderMayDecide {
+			done(now, r.own, r.verdict)
 			return
 		}
-		c.comparePresentData(now, compareTries, done)
+
+		try := presentTry{left: compareTries, placed: r.placed}
+		c.comparePresentData(now, try, func(now time.Duration, own poll.Reply, v verdict) {
+			if acts && len(v.suspects()) == 0 { // the tie stands
+				own, v = r.own, r.verdict
+			}
+			done(now, own, v)
+		})
 	})
 }
 

@@ -30,3 +30,9 @@ type DiffersBesideEtcd struct {
 func (e *DiffersBesideEtcd) String() string {
 	return fmt.Sprintf("DiffersBesideEtcd Members:%s Rev:%d", cluster.Join(e.Members), e.Rev)
 }
+
+// Incomparable names all connected members that several comparisons in a row have missed. Nobody
+// knows whether their data are right.
+type Incomparable struct{ Members []cluster.ID }
+
+func (e *Incomparable) String() string { return "Incomparable Members:" + cluster.Join(e.Members) }

@@ -14,7 +14,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica/roster"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // withLearner returns the state of a cluster of the members 1 to 3. Its log may name an etcd.
@@ -34,9 +36,21 @@ func withLearner(t *testing.T, learner uint64, besideEtcd bool) *machine.View {
 		require.NoError(t, m.Replay([]*raftpb.Entry{{Type: raftpb.EntryConfChange.Enum(),
 			Index: new(m.Applied() + 1), Term: new(uint64(1)), Data: data}}))
 	}
+	compact(t, m)
 	v := *m.View()
 	v.BesideEtcd = besideEtcd
 	return &v
+}
+
+// compact makes the first compaction of an empty machine, at revision 1.
+func compact(t *testing.T, m *machine.Machine) {
+	c := wire.Command{ID: 1, Kind: wire.KindCompaction, Body: wire.AppendUint(nil, 1, 1)}
+	require.NoError(t, m.Replay([]*raftpb.Entry{{Index: new(m.Applied() + 1), Term: new(uint64(1)),
+		Data: wire.AppendCommand(nil, &c)}}))
+	require.NoError(t, m.PrepareCompaction(func(v engine.View) engine.View { return v })())
+	_, done, err := m.CompactStep(10)
+	require.NoError(t, err)
+	require.True(t, done)
 }
 
 func TestWhoMayRaiseTheAlarm(t *testing.T) {

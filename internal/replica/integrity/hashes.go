@@ -19,12 +19,12 @@ const (
 	// pauseFactor times as long as the comparison took, if that is more.
 	compareAgain = 5 * time.Second
 	pauseFactor  = 4
-	// compareTries is how often a comparison begins if compactions overtake its revision.
+	// compareTries is how often a comparison begins if it has no result.
 	compareTries = 3
 )
 
-// ErrNotCompared ends Compare if no other member gave a hash that can be compared.
-var ErrNotCompared = errors.New("no other member has confirmed this member's data")
+// ErrNotCompared ends Compare if too few members gave a hash that can be compared.
+var ErrNotCompared = errors.New("no majority has confirmed this member's data")
 
 // ErrDataDiffers ends Compare if this member's data is not what most others hold.
 var ErrDataDiffers = errors.New("this member's data differs from what the others hold")
@@ -37,7 +37,10 @@ type verdict struct {
 	undecided bool // unclear, but only until more members answer
 	complete  bool // every member has answered
 	shared    bool // a majority of all members has the data of this one, and so has the leader
-	matched   bool // another member has the data of this one
+	confirmed bool // another member, and a majority of the voters, have the data of this one
+	explained bool // unclear, but the members without an alarm agree
+	// missed are the members that gave nothing that can be compared.
+	missed []cluster.ID
 	// againstEtcd is set if an etcd has other data than this member.
 	againstEtcd bool
 }
@@ -50,37 +53,62 @@ func (v verdict) suspects() []cluster.ID {
 	return v.corrupt
 }
 
+// vote is equal for members with the same data.
+type vote struct {
+	hash   uint32
+	newest poll.Newest
+}
+
+func isMajority(v *machine.View, ids []cluster.ID) bool {
+	voters, count := v.Cluster.ConfState().GetVoters(), 0
+	for _, id := range ids {
+		if slices.Contains(voters, uint64(id)) {
+			count++
+		}
+	}
+	return 2*count > len(voters)
+}
+
 // judge compares a hash of this member with the others' at the same revision, over the same
 // compaction. Where no key lives, equal data may have different hashes: every hash matches then.
 func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
 	v := verdict{complete: true}
-	votes := map[uint32][]cluster.ID{own.Hash: {c.cfg.ID}}
+	mine := vote{hash: own.Hash}
+	votes := map[vote][]cluster.ID{mine: {c.cfg.ID}}
 	n := 1
 	for _, a := range others {
-		if a.Err != nil || a.Hash.CompactRev != own.CompactRev {
-			v.complete = false
+		if a.Newest == poll.Same && (a.Err != nil || a.Hash.CompactRev != own.CompactRev) {
+			v.complete, v.missed = false, append(v.missed, a.To)
 			continue
 		}
 		n++
 		anyMatches := own.Unsteady && !sabotage.On(c.cfg.CompareUnsteady)
-		// A cairn tells its hash without the raise, and an etcd with it.
-		if a.Hash.Hash == own.WithoutRaise() || anyMatches {
-			a.Hash.Hash = own.Hash
+		theirs := vote{hash: a.Hash.Hash}
+		switch {
+		case a.Newest != poll.Same:
+			theirs = vote{newest: a.Newest}
+		case a.Hash.Hash == own.WithoutRaise() || anyMatches:
+			theirs = mine // a cairn tells its hash without the raise, and an etcd with it
 		}
-		votes[a.Hash.Hash] = append(votes[a.Hash.Hash], a.To)
-		v.againstEtcd = v.againstEtcd || a.Hash.Hash != own.Hash && c.Self().Peer(a.To).Etcd
+		votes[theirs] = append(votes[theirs], a.To)
+		v.againstEtcd = v.againstEtcd || (theirs != mine && c.Self().Peer(a.To).Etcd)
 	}
-	same := votes[own.Hash]
-	v.matched = len(same) > 1
+
+	same := votes[mine]
+	v.confirmed = len(same) > 1 && isMajority(c.Self().View, same)
 	v.shared = 2*len(same) > 1+len(others) && slices.Contains(same, c.Self().Leader)
+	unalarmed, view := 0, c.Self().View
 	for _, ids := range votes { // in any order: the result is sorted
+		if slices.ContainsFunc(ids, func(id cluster.ID) bool { return !view.Corrupt(id) }) {
+			unalarmed++
+		}
 		if 2*len(ids) <= n {
 			v.corrupt = append(v.corrupt, ids...)
 		}
 	}
 	slices.Sort(v.corrupt)
 	if len(v.corrupt) == n { // no hash has a majority
-		v.corrupt, v.unclear = nil, true
+		v.corrupt, v.unclear, v.explained = nil, true, unalarmed <= 1
 	}
 	return v
 }
@@ -93,7 +121,7 @@ func (c *Checker) accuse(v verdict, own machine.KVHash) {
 		return
 	}
 	for _, id := range ids {
-		if Alarmed(c.Self().View, id) {
+		if v.explained || Alarmed(c.Self().View, id) {
 			continue
 		}
 		if v.undecided {
@@ -115,21 +143,35 @@ func (c *Checker) EndAlarmsOfRemoved() {
 	}
 }
 
-// compareCompactions compares the newest hash that a compaction has left behind.
+// compareCompactions compares the hash from before the last compaction. A member reads all its data
+// for that hash, so it asks only beside older members, which have no light check, or if it has read
+// them anyway.
 func (c *Checker) compareCompactions(now time.Duration) {
-	own := c.newest
+	me := c.Self()
+	last := me.View.LastCompaction()
+	besideOlder := me.SparesEtcd() || len(c.light.older) > 0
 	if c.cfg.CompareEvery <= 0 || c.comparing || now-c.lastHashes < c.cfg.CompareEvery ||
-		own.Rev <= c.comparedTo || c.Self().Alone {
+		last.To <= c.comparedTo || (!last.Hashed && !besideOlder) {
 		return
 	}
+
 	c.comparing, c.lastHashes = true, now
-	q := poll.Question{Kind: poll.AskHash, Rev: own.Rev, CompactRev: own.CompactRev}
-	c.ask(now, q, c.Self().Others(), func(_ time.Duration, all []poll.Reply) {
+	q := poll.Question{Kind: poll.AskHash, Rev: last.To, CompactRev: last.From}
+	c.ask(now, q, slices.Insert(me.Others(), 0, c.cfg.ID), func(_ time.Duration, all []poll.Reply) {
 		c.comparing = false
-		v := c.judge(own, all)
-		c.accuse(v, own)
-		if v.complete || c.differs { // or else each round would begin a new quarantine
-			c.comparedTo = own.Rev
+		if all[0].Err != nil {
+			c.comparedTo = last.To
+			return
+		}
+		v := c.judge(all[0].Hash, all[1:])
+		// A restarted member lacks this hash, and can decide a tie only by its present data.
+		v.undecided = v.unclear && !v.complete
+		if v.undecided && !c.Self().SparesEtcd() {
+			c.deep.hurry()
+		}
+		c.accuse(v, all[0].Hash)
+		if v.complete || len(v.suspects()) > 0 { // the records may be gone, so one report is enough
+			c.comparedTo = last.To
 		}
 	})
 }
@@ -139,8 +181,8 @@ func (c *Checker) compareCompactions(now time.Duration) {
 // start. Every member calls it once a second.
 func (c *Checker) CompareAtStart(now time.Duration) {
 	me := c.Self()
-	if c.startDone || c.comparingStart || !me.Open || now < c.nextStart ||
-		c.postponed && me.SparesEtcd() {
+	if c.startDone || c.comparingStart || !me.Open || now < c.nextStart || me.Damaged ||
+		(c.postponed && me.SparesEtcd()) {
 		return
 	}
 	switch {
@@ -167,7 +209,7 @@ func (c *Checker) CompareAtStart(now time.Duration) {
 // concludeStart acts on the verdict of CompareAtStart, and decides whether to compare again.
 func (c *Checker) concludeStart(own poll.Reply, v verdict) {
 	me, found := c.Self(), len(v.suspects()) > 0
-	if c.confirms(own, v) || found && !v.undecided && !me.SparesEtcd() { // the alarm takes over
+	if c.confirms(own, v) {
 		c.differs = false
 	}
 	c.accuse(v, own.Hash)
@@ -177,57 +219,75 @@ func (c *Checker) concludeStart(own poll.Reply, v verdict) {
 		c.postponed = !v.unclear || v.complete || me.Guest()
 		return
 	}
-	c.startDone = c.startDone || (v.complete || v.shared) && own.Kind == poll.AskHash
+	// Each try reads all data, so a tie with a corrupt member ends it, too.
+	compared := (v.complete || v.shared || v.explained) && own.Kind == poll.AskHash
+	c.startDone = !c.differs && compared
 }
 
-// comparePresent compares the present data of all members from time to time.
-func (c *Checker) comparePresent(now time.Duration) {
-	if c.cfg.CheckEvery <= 0 || c.checking || now-c.lastCheck < c.cfg.CheckEvery ||
-		c.Self().Alone {
-		return
-	}
-	c.checking = true
-	c.compareState(now, func(end time.Duration, own poll.Reply, v verdict) {
-		c.checking, c.lastCheck = false, end
-		c.accuse(v, own.Hash)
-	})
+func presentHash(v *machine.View) poll.Question {
+	return poll.Question{Kind: poll.AskHash, Rev: v.KV.Rev(), CompactRev: v.KV.CompactRev()}
+}
+
+// presentTry is one try of comparePresentData.
+type presentTry struct {
+	left   int          // tries, with this one
+	placed []cluster.ID // as in digestResult
+	// apartAt is this member's revision if an earlier try has found other ones.
+	apartAt int64
 }
 
 // comparePresentData asks all members for their hashes at this member's revision, and calls done
 // with the verdict, which is empty if this member has no hash. All members hash at the same time:
 // after a long scan here, the others may have compacted the revision.
 func (c *Checker) comparePresentData(
-	now time.Duration, tries int, done func(now time.Duration, own poll.Reply, v verdict),
+	now time.Duration, try presentTry, done func(now time.Duration, own poll.Reply, v verdict),
 ) {
-	kv := c.Self().View.KV
-	q := poll.Question{Kind: poll.AskHash, Rev: kv.Rev(), CompactRev: kv.CompactRev()}
-	everybody := slices.Insert(c.Self().Others(), 0, c.cfg.ID)
+	me := c.Self()
+	q := presentHash(me.View)
+	q.Unplaced = slices.DeleteFunc(me.Others(), func(id cluster.ID) bool {
+		return slices.Contains(try.placed, id)
+	})
+	everybody := slices.Insert(me.Others(), 0, c.cfg.ID)
+
 	c.ask(now, q, everybody, func(now time.Duration, all []poll.Reply) {
+		kv := c.Self().View.KV
+		overtaken := kv.CompactRev() != q.CompactRev &&
+			slices.ContainsFunc(all, func(a poll.Reply) bool {
+				return errors.Is(a.Err, wire.ErrCompacted)
+			})
+		facts := revisionFacts{stayed: kv.Rev() == q.Rev, seenBefore: try.apartAt == q.Rev,
+			written: q.Rev > c.openedAt}
+		open := facts.weigh(all)
+		if (overtaken || open) && try.left > 1 {
+			try.left--
+			if open {
+				try.placed, try.apartAt = nil, q.Rev
+			}
+			c.comparePresentData(now, try, done)
+			return
+		}
+
 		var v verdict
 		if all[0].Err == nil {
 			v = c.judge(all[0].Hash, all[1:])
-		}
-		overtaken := slices.ContainsFunc(all, func(a poll.Reply) bool {
-			return errors.Is(a.Err, wire.ErrCompacted)
-		})
-		if overtaken && tries > 1 && c.Self().View.KV.CompactRev() != q.CompactRev {
-			c.comparePresentData(now, tries-1, done)
-			return
+			c.countMisses(&c.misses.hashes, v.missed)
+			v.undecided = v.unclear && c.misses.inDoubt() // the next try may name a member
 		}
 		done(now, all[0], v)
 	})
 }
 
 // Compare compares this member's data with what the others hold. done gets ErrDataDiffers if it
-// differs, or if no majority agrees. Without a hash of another member it gets ErrNotCompared.
+// differs, or if no majority agrees. Unless a majority has its data, it gets ErrNotCompared.
 func (c *Checker) Compare(now time.Duration, done func(error)) {
 	c.compareState(now, func(_ time.Duration, own poll.Reply, v verdict) {
 		err := own.Err
 		if v.unclear || slices.Contains(v.corrupt, c.cfg.ID) {
 			err = ErrDataDiffers
-		} else if err == nil && !v.matched {
+		} else if err == nil && !c.confirms(own, v) {
 			err = ErrNotCompared
 		}
+		c.differs = c.differs && err != nil
 		done(err)
 	})
 }

@@ -28,15 +28,6 @@ func checker(t *testing.T, cfg Config) *Checker {
 	return NewChecker(cfg, Member{Self: func() Self { return me }, Polls: new(poll.Polls)})
 }
 
-// A heal exchanges the database. The hash of a compaction of the former one must not be compared
-// any more.
-func TestHashOfAReplacedDatabaseIsForgotten(t *testing.T) {
-	c := checker(t, Config{})
-	c.Compacted(machine.KVHash{Hash: 7, Rev: 5})
-	c.Replaced()
-	require.Zero(t, c.newest)
-}
-
 func TestLongComparisonsDoNotFollowEachOther(t *testing.T) {
 	c := checker(t, Config{CheckEvery: time.Hour})
 	for _, compare := range []func(time.Duration){c.CompareAtStart, c.comparePresent} {
@@ -55,21 +46,25 @@ func TestVerdict(t *testing.T) {
 	same, down := poll.Reply{Hash: machine.KVHash{Hash: 7}}, poll.Reply{Err: io.EOF}
 	other := poll.Reply{Question: poll.Question{To: 3}, Hash: machine.KVHash{Hash: 8}}
 	leader := poll.Reply{Question: poll.Question{To: 2}, Hash: same.Hash}
-	r := checker(t, Config{})
+	r, me := besideEtcd(t, Config{})
+	me.Peers, same.To = nil, 3
 	for _, c := range []struct {
 		others []poll.Reply
 		want   verdict
 	}{
-		{[]poll.Reply{leader, same}, verdict{complete: true, shared: true, matched: true}},
-		{[]poll.Reply{leader, down}, verdict{shared: true, matched: true}},
-		{[]poll.Reply{same, down}, verdict{matched: true}},
+		{[]poll.Reply{leader, same}, verdict{complete: true, shared: true, confirmed: true}},
+		{[]poll.Reply{leader, down}, verdict{shared: true, confirmed: true}},
+		{[]poll.Reply{same, down}, verdict{confirmed: true}},
 		{[]poll.Reply{down, down}, verdict{}},
-		{[]poll.Reply{leader, down, down}, verdict{matched: true}},
+		{[]poll.Reply{leader, down, down}, verdict{confirmed: true}},
 		{[]poll.Reply{other, down}, verdict{unclear: true}},
-		{[]poll.Reply{leader, other}, verdict{complete: true, shared: true, matched: true,
+		{[]poll.Reply{leader, other}, verdict{complete: true, shared: true, confirmed: true,
 			corrupt: []cluster.ID{3}}},
 	} {
-		require.Equal(t, c.want, r.judge(same.Hash, c.others))
+		got := r.judge(same.Hash, c.others)
+		require.Equal(t, got.complete, got.missed == nil)
+		got.missed = nil
+		require.Equal(t, c.want, got)
 	}
 }
 
@@ -84,11 +79,12 @@ func TestHashFromBeforeAHealAccusesNobody(t *testing.T) {
 		c.Polls.Replied(0, poll.Reply{Question: asked[0]})
 		return v
 	}
-	require.Equal(t, verdict{matched: true}, compare(func() {
+	require.Equal(t, verdict{missed: []cluster.ID{3}}, compare(func() {
 		c.AlarmsChanged([]machine.Alarm{{Member: 3, Type: pb.AlarmType_CORRUPT}}, nil)
 	}))
 	require.Equal(t, []cluster.ID{3}, compare(func() {}).corrupt, "a later comparison counts")
-	require.Zero(t, compare(c.Replaced), "the own hash is old")
+	require.Equal(t, verdict{missed: []cluster.ID{4, 3}}, compare(func() { c.Replaced(false) }),
+		"the own hash is old")
 }
 
 // After a restore with a raised revision, an etcd and a cairn tell different hashes of equal data.

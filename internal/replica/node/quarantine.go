@@ -4,7 +4,8 @@ import "go.etcd.io/raft/v3"
 
 // A quarantined member votes, so it can have committed entries that no other running member has.
 // Nobody else can win an election then. So it leads until a quorum has its log, and no longer.
-// Meanwhile it accepts no proposal and sends no snapshot: only its log is sound.
+// Meanwhile it accepts no proposal and sends no snapshot: only its log is sound. For this package,
+// a member with the alarm CORRUPT is quarantined, too.
 
 // othersStandWithin is the number of election timeouts after which each other voter has campaigned.
 const othersStandWithin = 2

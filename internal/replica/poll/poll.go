@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
@@ -19,8 +20,11 @@ const (
 	// AskHash asks a member for the hash of its keyspace at Rev, after the compaction at
 	// CompactRev. This member may be asked, too.
 	AskHash
-	// AskDigest asks another member for machine.View.Digest at Index. It comes in Hash.Hash.
+	// AskDigest asks another member for machine.View.DigestReport from Since to Index.
 	AskDigest
+	// AskReached is AskHash for a revision that the other member should not have yet. That costs it
+	// no read. Do not wait until it has the revision.
+	AskReached
 )
 
 // Question is a question to one member. Answer each one with Polls.Replied, also if the member
@@ -32,7 +36,26 @@ type Question struct {
 	Rev        int64
 	CompactRev int64
 	Index      uint64
+	Since      uint64
+	// Unplaced are the members whose replies to AskHash need Newest.
+	Unplaced []cluster.ID
 }
+
+// NeedsNewest reports whether the reply has to tell Newest.
+func (q Question) NeedsNewest() bool { return slices.Contains(q.Unplaced, q.To) }
+
+// Newest compares the newest revision of a member with Question.Rev. An etcd does not tell its
+// revision at a log index. So it first applies all that the asking member had applied. If its
+// revision is then higher, the asking member applies all that the etcd had applied. If the asking
+// member is still at Rev after that, only Same is sound. Lower and Higher also count with an error.
+type Newest int
+
+// The results.
+const (
+	Same Newest = iota // or not known
+	Lower
+	Higher
+)
 
 // Reply is a member's answer to a question.
 type Reply struct {
@@ -40,6 +63,8 @@ type Reply struct {
 	Err     error // the member was not reached, or does not know
 	Version string
 	Hash    machine.KVHash
+	Newest  Newest
+	Digest  digest.Report
 }
 
 // round is one question to several members, and their answers.
@@ -91,7 +116,7 @@ func (p *Polls) Close(now time.Duration, err error) {
 	p.rounds, p.closed = nil, err
 	for _, x := range all {
 		for i := range x.replies {
-			x.replies[i].Err = err
+			x.replies[i] = Reply{Question: x.replies[i].Question, Err: err}
 		}
 		x.done(now, x.replies)
 	}

@@ -1,6 +1,6 @@
-// Package digest keeps checksums of the tables that have no history, so that members can compare
-// them at any log index without a scan. The checksums are part of the protocol between members: a
-// change needs a new level.
+// Package digest keeps checksums of the state, so that members can compare it at any log index
+// without a scan. The checksums are part of the protocol between members: a change needs a new
+// version.
 package digest
 
 import (
@@ -30,6 +30,9 @@ func (s Sum) Bool(v bool) Sum {
 	}
 	return s.Uint(0)
 }
+
+// Short returns the form that members send.
+func (s Sum) Short() uint32 { return uint32(s ^ s>>32) }
 
 // Items are the items of a Tree.
 type Items[T any] = ordered.Set[T]

@@ -6,25 +6,25 @@ import "sort"
 const maxChanges = 1 << 15
 
 // History has the last changes of a checksum. Later calls of Add do not affect a copy.
-type History []change
+type History[T comparable] []change[T]
 
-type change struct {
+type change[T comparable] struct {
 	index uint64
-	sum   Sum
+	sum   T
 }
 
 // Add records the checksum after the log entry with an index.
-func (h *History) Add(index uint64, sum Sum) {
+func (h *History[T]) Add(index uint64, sum T) {
 	if n := len(*h); n == 0 || (*h)[n-1].sum != sum {
-		*h = append((*h)[max(0, n+1-maxChanges):], change{index, sum})
+		*h = append((*h)[max(0, n+1-maxChanges):], change[T]{index, sum})
 	}
 }
 
 // At returns the checksum after a log entry. ok is false if the history begins later.
-func (h History) At(index uint64) (sum Sum, ok bool) {
+func (h History[T]) At(index uint64) (sum T, ok bool) {
 	i := sort.Search(len(h), func(i int) bool { return h[i].index > index })
 	if i == 0 {
-		return 0, false
+		return sum, false
 	}
 	return h[i-1].sum, true
 }

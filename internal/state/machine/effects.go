@@ -156,32 +156,6 @@ func (v *View) CheckCompacted(compacted *int64) error {
 	return wire.ErrCompacted
 }
 
-// keepHashes bounds KVHashes.
-const keepHashes = 10
-
-// KVHashes are the hashes that the last compactions have left behind: of the records as they were
-// just before. Members compare them.
-type KVHashes []KVHash
-
-// Add adds the hash of one more compaction.
-func (h *KVHashes) Add(x KVHash) {
-	*h = append(*h, x)
-	if len(*h) > keepHashes {
-		*h = append(KVHashes(nil), (*h)[1:]...)
-	}
-}
-
-// At returns the hash of the compaction at rev, if the compaction before it was at compacted. nil
-// stands for any compaction.
-func (h KVHashes) At(rev int64, compacted *int64) (KVHash, bool) {
-	for _, x := range h {
-		if rev > 0 && x.Rev == rev && (compacted == nil || x.CompactRev == *compacted) {
-			return x, true
-		}
-	}
-	return KVHash{}, false
-}
-
 // Request is a command that a caller wants in the log.
 type Request struct {
 	Kind     wire.Kind

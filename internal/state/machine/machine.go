@@ -58,6 +58,8 @@ type Config struct {
 	KeepRequests       int // number of writes whose request IDs are remembered; 0 for once.Keep
 	Keyspace           mvcc.Options
 	Sabotage           Sabotage
+	// Misread is nil, or a fault for tests: the machine executes the command that it returns.
+	Misread func(command []byte) []byte
 }
 
 // Machine is the state machine. Only one goroutine may call its methods, except for View.
@@ -75,7 +77,8 @@ type Machine struct {
 
 	requests *once.Table
 	history  *history.History
-	digests  digest.History
+	digests  digest.History[digest.Sum]
+	writes   digest.Keyspace
 	answers  answers
 
 	applied   uint64
@@ -85,11 +88,13 @@ type Machine struct {
 	mirror    string // prefix of the mirrored v2 keys, "" for no mirror
 	at        uint64 // index of the entry that is being applied
 	batch     engine.Batch
-	hashed    bool // CompactionHash has handed out the hash of the pending compaction
-	warmed    int  // records that IndexStep has read since the last view
+	warmed    int // records that IndexStep has read since the last view
 	view      atomic.Pointer[View]
-	// survivors are the records that the pending compaction leaves. It is nil without its hash.
-	survivors atomic.Pointer[engine.Tally]
+
+	compactions pastCompactions
+	pending     pendingCompaction
+	// survivors are the records that the last compaction has left. It is nil if that is not known.
+	survivors *engine.Tally
 }
 
 // Downgrade is the state of a downgrade, as etcd stores it.
@@ -122,7 +127,9 @@ type View struct {
 	Applied        uint64
 	Term           uint64 // term of the last entry in the view
 
-	digests digest.History
+	digests     digest.History[digest.Sum]
+	writes      digest.Keyspace
+	compactions pastCompactions
 }
 
 // Open reads the state from an engine.
@@ -209,7 +216,7 @@ func (m *Machine) publish() {
 		TreeStats: m.tree.Stats(), StorageVersion: m.storage, Downgrade: m.downgrade,
 		Mirror: m.mirror, History: m.history, MaxLearners: m.config.MaxLearners,
 		Repeats: m.requests.On(), BesideEtcd: m.requests.BesideEtcd(), digests: m.digests,
-		Applied: m.applied, Term: m.term})
+		writes: m.writes, compactions: m.compactions, Applied: m.applied, Term: m.term})
 }
 
 // peekLeases returns the leases with their keys. The view is valid until the next write.
@@ -330,7 +337,11 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 			}
 			return nil
 		}
-		c, err := wire.ParseCommand(e.GetData())
+		data := e.GetData()
+		if m.cfg.Misread != nil {
+			data = m.cfg.Misread(data)
+		}
+		c, err := wire.ParseCommand(data)
 		if err != nil || !c.Kind.Known() {
 			return &UnknownEntryError{Index: e.GetIndex(), Kind: c.Kind}
 		}

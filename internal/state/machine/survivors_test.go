@@ -24,7 +24,7 @@ type tallyTaker struct {
 func (e *tallyTaker) Weigh(context.Context) error { return nil }
 func (e *tallyTaker) UseTally(t *engine.Tally)    { e.tally = t }
 
-func TestTheHashOfACompactionCountsWhatItLeaves(t *testing.T) {
+func TestACompactionCountsWhatItLeaves(t *testing.T) {
 	eng := &tallyTaker{Engine: mem.New()}
 	m, err := Open(Config{}, eng)
 	require.NoError(t, err)
@@ -45,8 +45,7 @@ func TestTheHashOfACompactionCountsWhatItLeaves(t *testing.T) {
 			require.Nil(t, eng.tally, "without a hash, the tally of the last round is outdated")
 			continue
 		}
-		_, err := m.CompactionHash(func(v engine.View) engine.View { return v })()
-		require.NoError(t, err)
+		prepare(t, m)
 		compactAll(t, m)
 		var left engine.Tally
 		above := wire.AppendRevKey(nil, wire.Rev{Main: rev + 1}, false)

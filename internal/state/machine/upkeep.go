@@ -7,6 +7,7 @@ import "github.com/cairn-kv/cairn/internal/storage/engine"
 // CompactStep works on up to n keys of the pending compaction. done reports that the
 // compaction is finished. It is called between calls of Apply, by the same goroutine.
 func (m *Machine) CompactStep(n int) (removed int, done bool, err error) {
+	m.beginRemoval()
 	b := m.eng.NewBatch()
 	removed, done, err = m.kv.Step(b, n)
 	if err != nil {
@@ -17,9 +18,9 @@ func (m *Machine) CompactStep(n int) (removed int, done bool, err error) {
 	}
 	if done {
 		if w, ok := m.eng.(engine.Weigher); ok {
-			w.UseTally(m.survivors.Swap(nil))
+			w.UseTally(m.survivors)
 		}
-		m.hashed = false
+		m.endRemoval()
 		// The data is the same, but a new view frees memory that the old one still refers to.
 		m.publish()
 	}
@@ -32,28 +33,6 @@ func (m *Machine) Compaction() (from, to int64, ok bool) { return m.kv.Pending()
 
 // CompactionsBehind reports whether a further compaction waits for the pending one.
 func (m *Machine) CompactionsBehind() bool { return m.kv.Behind() }
-
-// CompactionHash is called before CompactStep. Once for each compaction it returns a function,
-// which must be called, on any goroutine. It hashes the records as they are now. A compaction that
-// was pending at Open has no hash, because some of its records may be gone. The records are
-// read through paced.
-func (m *Machine) CompactionHash(paced func(engine.View) engine.View) func() (KVHash, error) {
-	from, to, pending := m.kv.Pending()
-	if !pending || m.hashed || m.kv.Resumed() {
-		return nil
-	}
-	m.hashed = true
-	records, kv := m.eng.View(), m.View().KV
-	return func() (KVHash, error) {
-		defer records.Release()
-		survivors := new(engine.Tally)
-		hash, err := hashKV(kv, paced(records), to, from, survivors)
-		if err == nil {
-			m.survivors.Store(survivors)
-		}
-		return hash, err
-	}
-}
 
 // Compacted returns the revision of the last finished compaction, or -1.
 func (m *Machine) Compacted() int64 { return m.kv.Finished() }

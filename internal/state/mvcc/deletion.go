@@ -68,6 +68,7 @@ func (s *Store) DeleteKeys(b engine.Batch, keys iter.Seq[string]) {
 	var ranges []wire.Range
 	var group []string
 	for k := range keys {
+		s.addWritten(s.rev, k) // the ranges depend on the Options
 		if group = append(group, k); len(group) == s.opts.LargeDeletion {
 			ranges, group = s.addRanges(ranges, group), group[:0]
 		}
@@ -75,7 +76,7 @@ func (s *Store) DeleteKeys(b engine.Batch, keys iter.Seq[string]) {
 	ranges = s.addRanges(ranges, group)
 	s.changes = slices.Grow(s.changes, len(ranges))
 	for _, r := range ranges {
-		s.Delete(b, r)
+		s.deleteRange(b, r)
 	}
 }
 

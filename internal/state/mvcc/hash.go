@@ -20,6 +20,11 @@ type Hashes struct {
 	WithoutRaise uint32
 }
 
+func emptyHashes() Hashes {
+	empty := crc32.Update(0, castagnoli, []byte(engine.Key.Bucket()))
+	return Hashes{empty, empty}
+}
+
 func (h *Hashes) add(key, value []byte) {
 	equal := h.Etcd == h.WithoutRaise
 	h.WithoutRaise = addRecord(h.WithoutRaise, key, value)
@@ -72,8 +77,7 @@ type hashPass struct {
 
 // run also reports whether it has seen the record of a raise.
 func (p hashPass) run(records engine.View) (hashes Hashes, raised bool, err error) {
-	empty := crc32.Update(0, castagnoli, []byte(engine.Key.Bucket()))
-	hashes = Hashes{empty, empty}
+	hashes = emptyHashes()
 	if p.rev < 0 {
 		return hashes, false, nil // there were no records before the first revision
 	}

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"sync/atomic"
 
@@ -43,6 +44,8 @@ type Store struct {
 	// leftovers is set if a start has found records that a finished compaction should have removed.
 	// The first compaction after a start scans the index, and removes them.
 	leftovers bool
+
+	written uint64 // see Written
 
 	sub         int64 // number of changes in the open transaction
 	changes     []wire.Change
@@ -132,6 +135,19 @@ func (s *Store) Rev() int64 { return s.rev }
 // CompactRev returns the revision of the last compaction, or -1.
 func (s *Store) CompactRev() int64 { return s.compactRev }
 
+// Written returns the total of the checksums of all puts and deletions since Open. It does not
+// depend on the Options.
+func (s *Store) Written() uint64 { return s.written }
+
+// addWritten adds a checksum of a number and some texts. The factor is odd, and so loses no bit.
+func (s *Store) addWritten(n int64, texts ...string) {
+	var sum uint32
+	for _, text := range texts {
+		sum = crc32.Update(sum+1, castagnoli, wire.StringBytes(text))
+	}
+	s.written += uint64(sum) * uint64(2*n+1)
+}
+
 // Put writes a record in the open transaction.
 func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) {
 	c := wire.Change{Rev: s.nextRev()}
@@ -156,6 +172,7 @@ func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) {
 		return it, delta
 	})
 	s.write(b, &c, false)
+	s.addWritten(c.Rev.Sub, string(c.KV))
 	if oldLease != lease && oldLease != 0 {
 		s.index.leases.Detach(oldLease, wire.BytesString(key))
 	}
@@ -215,6 +232,14 @@ func (s *Store) setPrev(c *wire.Change, it item) {
 
 // Delete deletes the live keys of r in the open transaction, in ascending order.
 func (s *Store) Delete(b engine.Batch, r wire.Range) (deleted int64) {
+	deleted = s.deleteRange(b, r)
+	if deleted > 0 {
+		s.addWritten(s.rev+deleted, r.Lo, r.Hi)
+	}
+	return deleted
+}
+
+func (s *Store) deleteRange(b engine.Batch, r wire.Range) (deleted int64) {
 	n := s.index.peek().count(r)
 	if n == 0 {
 		return 0

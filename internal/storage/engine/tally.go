@@ -1,5 +1,10 @@
 package engine
 
+import (
+	"bytes"
+	"slices"
+)
+
 // A Tally has at most maxTallyParts parts. The first ones have minTallyPart bytes.
 const (
 	maxTallyParts = 256
@@ -23,15 +28,21 @@ type TallyPart struct {
 
 // Add is told of each record of the space Key, in ascending order.
 func (t *Tally) Add(key, value []byte, stays bool) {
+	part := t.partFor(key)
+	if stays {
+		part.Records++
+		part.Bytes += int64(len(key) + len(value))
+	}
+}
+
+// partFor returns the last part, which then ends at a key.
+func (t *Tally) partFor(key []byte) *TallyPart {
 	if len(t.Parts) == 0 || t.Parts[len(t.Parts)-1].Bytes >= minTallyPart<<t.doublings {
 		t.beginPart()
 	}
 	part := &t.Parts[len(t.Parts)-1]
 	part.Last = append(part.Last[:0], key...)
-	if stays {
-		part.Records++
-		part.Bytes += int64(len(key) + len(value))
-	}
+	return part
 }
 
 func (t *Tally) beginPart() {
@@ -44,4 +55,34 @@ func (t *Tally) beginPart() {
 		t.doublings++
 	}
 	t.Parts = append(t.Parts, TallyPart{})
+}
+
+// Remove takes a record out that was counted.
+func (t *Tally) Remove(key []byte, size int64) {
+	i, _ := slices.BinarySearchFunc(t.Parts, key, func(p TallyPart, key []byte) int {
+		return bytes.Compare(p.Last, key)
+	})
+	if i < len(t.Parts) {
+		t.Parts[i].Records--
+		t.Parts[i].Bytes -= size
+	}
+}
+
+// Copy returns a tally of the same records, with room for more. It joins parts that have shrunk.
+func (t *Tally) Copy() *Tally {
+	var total int64
+	for _, p := range t.Parts {
+		total += p.Bytes
+	}
+	c := new(Tally)
+	for total > maxTallyParts/2*minTallyPart<<c.doublings {
+		c.doublings++
+	}
+
+	for _, p := range t.Parts {
+		part := c.partFor(p.Last)
+		part.Records += p.Records
+		part.Bytes += p.Bytes
+	}
+	return c
 }

@@ -25,3 +25,17 @@ func TestATallyHasFewPartsAndLosesNothing(t *testing.T) {
 	}
 	require.EqualValues(t, records/3, counted)
 }
+
+func TestATallyStaysFineWhileItsRecordsAreReplaced(t *testing.T) {
+	const live = 100
+	tally, value := new(Tally), make([]byte, minTallyPart)
+	key := func(n int) []byte { return []byte{byte(n >> 8), byte(n)} }
+	for n := range 20 * maxTallyParts {
+		tally.Add(key(n), value, true)
+		if n >= live {
+			tally.Remove(key(n-live), 2+minTallyPart)
+		}
+		tally = tally.Copy()
+	}
+	require.Len(t, tally.Parts, live)
+}

@@ -1,0 +1,82 @@
+package operator
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/damage"
+	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
+)
+
+// 0.7.0 has no digest of the keyspace, and asks for the hash of each compaction.
+func TestComparisonsBeside070AccuseOnlyTheDamagedMember(t *testing.T) {
+	t.Parallel()
+	g := process.NewGroup(t, 3, "--compact-hash-check-time", "1s", "--corrupt-check-time", "1s")
+	old, odd := g.Members[0], g.Members[1]
+	old.Stop()
+	old.Program = released(t, "ee61aafc")
+	old.Start()
+	c := g.Connect(old)
+	alarms := func() (ids []uint64) {
+		list, err := c.AlarmList(testtime.Context(t))
+		require.NoError(t, err)
+		for _, a := range list.Alarms {
+			ids = append(ids, a.MemberID)
+		}
+		return ids
+	}
+
+	for _, leader := range []*process.Member{odd, old} {
+		_, err := g.Connect(g.Leader()).MoveLeader(testtime.Context(t),
+			g.Status(leader).Header.MemberId)
+		require.NoError(t, err)
+		// real time: nothing may happen, however few comparisons a slow machine makes.
+		for began, i := time.Now(), 0; time.Since(began) < 4*time.Second || i < 7; i++ {
+			put, err := c.Put(testtime.Context(t), fmt.Sprint(i%7), "value")
+			require.NoError(t, err)
+			if i%20 == 0 {
+				_, err = c.Compact(testtime.Context(t), put.Header.Revision)
+				require.NoError(t, err)
+			}
+		}
+	}
+	_, err := c.Put(testtime.Context(t), "last", "last value")
+	require.NoError(t, err)
+	g.Agree()
+	require.Empty(t, alarms())
+
+	id := g.Status(odd).Header.MemberId
+	odd.Stop()
+	damage.Value(t, odd, "last value")
+	odd.Launch()
+	testtime.Until(t, "the stored quarantine", func() bool {
+		_, err := os.Stat(filepath.Join(odd.Dir, "member", "quarantine"))
+		return err == nil
+	})
+	require.Equal(t, []uint64{id}, alarms())
+
+	// 0.7.0 ignores the file. After its heal, a majority confirms the data to the next start.
+	current := odd.Program
+	odd.Stop()
+	odd.Program = old.Program
+	odd.Launch()
+	testtime.UntilNoError(t, "the heal", func() error {
+		return exec.Command(old.Program, "member", "heal", "--endpoints", odd.URL()).Run()
+	})
+	odd.Stop()
+	odd.Program = current
+	odd.Launch()
+	testtime.Until(t, "the end of the quarantine", func() bool {
+		_, err := os.Stat(filepath.Join(odd.Dir, "member", "quarantine"))
+		return os.IsNotExist(err)
+	})
+	g.Agree()
+	require.Empty(t, alarms())
+}

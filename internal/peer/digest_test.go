@@ -1,0 +1,48 @@
+package peer
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/digest"
+	"github.com/cairn-kv/cairn/test/memnet"
+)
+
+// The body is all that 0.7.0 reads.
+func TestTheBytesOfADigest(t *testing.T) {
+	handler := DigestHandler(testCluster, func(since, _ uint64) (digest.Report, error) {
+		return digest.Report{Tables: 7, HasKeyspace: true, Keyspace: 8, Since: since}, nil
+	})
+	for query, want := range map[string]string{"?index=9": "1 0 8", "?index=9&since=4": "1 4 8"} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, DigestPath+query, nil)
+		r.Header.Set(headerCluster, testCluster.String())
+		handler(w, r)
+		require.Equal(t, "7", w.Body.String())
+		require.Equal(t, want, w.Header().Get("X-Cairn-Keyspace"))
+	}
+}
+
+func TestADigestOfAnotherVersionHasNoKeyspace(t *testing.T) {
+	for header, want := range map[string]bool{"1 4 8": true, "": false, "2 4 8": false,
+		"11 4 8": false, "1 4": false, "1 10 8": false, "1 4 99999999999": false} {
+		synctest.Test(t, func(t *testing.T) {
+			page := func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set(headerCluster, testCluster.String())
+				w.Header().Set(headerKeyspace, header)
+				_, _ = io.WriteString(w, "7")
+			}
+			c := NewClient(nil, nil, time.Second).Via(memnet.DialContext)
+			defer c.Close()
+			url := memnet.HTTPServer(t, http.HandlerFunc(page)).URL
+			d, err := c.Digest(t.Context(), url, testCluster, 0, 9)
+			require.NoError(t, err)
+			require.Equal(t, want, d.HasKeyspace, header)
+		})
+	}
+}

@@ -1,0 +1,29 @@
+package virtual
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
+)
+
+// ChangeValue changes a value in the database of a stopped member. All checksums stay right.
+func (m *Member) ChangeValue(from, to string) {
+	t := m.cluster.t
+	eng, err := pebble.Open(m.disk, filepath.Join(m.dir, "member", "db"), pebble.Options{})
+	require.NoError(t, err)
+
+	batch := eng.NewBatch()
+	require.NoError(t, eng.Scan(engine.Key, nil, nil, func(key, record []byte) bool {
+		if bytes.Contains(record, []byte(from)) {
+			batch.Set(engine.Key, key, bytes.Replace(record, []byte(from), []byte(to), 1))
+		}
+		return true
+	}))
+	require.NotZero(t, batch.Len(), "no record has %q", from)
+	require.NoError(t, errors.Join(eng.Commit(batch), eng.Flush(), eng.Close()))
+}
