@@ -80,7 +80,7 @@ func TestCompactionGoesOnBesideWrites(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, r.put("during", "x"))
 		require.NoError(t, r.h.AwaitCompaction(context.Background(), rev))
-		hash, ok := r.h.compactions.hash(rev, nil)
+		hash, ok := r.h.View().KnownHash(rev, nil)
 		require.True(t, ok)
 		require.EqualValues(t, -1, hash.CompactRev)
 		n := 0
