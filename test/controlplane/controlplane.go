@@ -36,6 +36,10 @@ type Plane struct {
 	dir        string
 	url        string
 	client     *http.Client
+
+	serverFlags   []string
+	stopServer    func()
+	stopScheduler func()
 }
 
 // Start starts the API server at an address, and the scheduler. They end with the test, which fails
@@ -53,24 +57,36 @@ func Start(
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}}
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
-	p.run(false, "kube-apiserver", append(flags, "--etcd-servers", strings.Join(stores, ","),
+	p.serverFlags = append([]string{"--etcd-servers", strings.Join(stores, ","),
 		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port", port,
 		"--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.0.0.0/22",
 		"--tls-cert-file", pair.Cert, "--tls-private-key-file", pair.Key,
 		"--service-account-key-file", pair.Cert, "--service-account-signing-key-file", pair.Key,
 		"--service-account-issuer", p.url,
-		"--token-auth-file", File(t, "token,admin,1,system:masters"))...)
+		"--token-auth-file", File(t, "token,admin,1,system:masters")}, flags...)
+	p.stopServer = p.run(false, "kube-apiserver", p.serverFlags...)
 	p.AwaitText("/readyz", "ok")
 	p.Kubeconfig = File(t, fmt.Sprintf(kubeconfig, p.url, ca.File))
-	p.run(false, "kube-scheduler", "--kubeconfig", p.Kubeconfig, "--secure-port=0")
+	p.stopScheduler = p.run(false, "kube-scheduler", "--kubeconfig", p.Kubeconfig,
+		"--secure-port=0")
 	return p
+}
+
+// RestartServer starts a new API server, and waits until it is ready. It ends the scheduler, which
+// could lose its Lease meanwhile.
+func (p *Plane) RestartServer() {
+	p.stopScheduler()
+	p.stopServer()
+	p.stopServer = p.run(false, "kube-apiserver", p.serverFlags...)
+	p.AwaitText("/readyz", "ok")
 }
 
 // StartManager starts a controller manager. With restarts, it starts again after an exit, as under
 // a kubelet.
 func (p *Plane) StartManager(restarts bool) (stop func()) {
 	return p.run(restarts, "kube-controller-manager", "--kubeconfig", p.Kubeconfig,
-		"--secure-port=0", "--flex-volume-plugin-dir", p.t.TempDir())
+		"--secure-port=0", "--flex-volume-plugin-dir", p.t.TempDir(),
+		"--allocate-node-cidrs", "--cluster-cidr=10.244.0.0/16")
 }
 
 // File returns the path of a new file.
