@@ -2,12 +2,15 @@ package backupfile
 
 import (
 	"archive/zip"
+	"bufio"
+	"cmp"
 	"compress/gzip"
 	"compress/zlib"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -72,13 +75,34 @@ func decompress(packed io.ReaderAt, size int64) (io.Reader, error) {
 	_, _ = packed.ReadAt(magic[:], 0) // a shorter file has no format
 	switch string(magic[:]) {
 	case "\x1f\x8b":
-		return gzip.NewReader(io.NewSectionReader(packed, 0, size))
+		in := bufio.NewReader(io.NewSectionReader(packed, 0, size))
+		member, err := gzip.NewReader(in)
+		return &paddedGzip{in, member}, err
 	case "\x78\x01", "\x78\x5e", "\x78\x9c", "\x78\xda":
 		return zlib.NewReader(io.NewSectionReader(packed, 0, size))
 	case "PK":
 		return onlyFileOfZip(packed, size)
 	}
 	return nil, nil
+}
+
+// paddedGzip accepts zeros after the last member, as gzip does. Tapes and dd add them.
+type paddedGzip struct {
+	in     *bufio.Reader
+	member *gzip.Reader
+}
+
+func (g *paddedGzip) Read(p []byte) (int, error) {
+	g.member.Multistream(false)
+	n, err := g.member.Read(p)
+	if !errors.Is(err, io.EOF) {
+		return n, err
+	}
+	next, err := g.in.Peek(1)
+	if err != nil || next[0] == 0 {
+		return n, cmp.Or(err, io.EOF)
+	}
+	return n, g.member.Reset(g.in)
 }
 
 var errSeveralFiles = errors.New("a zip file must contain only the snapshot")
@@ -119,11 +143,26 @@ func unpack(name string, in io.Reader) (db *snapshot.File, err error) {
 	if errors.Is(err, snapshot.ErrNotDatabase) { // another file must not fill the disk
 		return nil, err
 	}
-	rest, err := io.Copy(out, in)
+	stated, err := snapshot.OpenContent(name, out, math.MaxInt64-snapshot.SumSize)
 	if err != nil {
 		return nil, err
 	}
-	return snapshot.OpenContent(name, out, head+rest)
+
+	rest, err := io.Copy(out, io.LimitReader(in, stated.Size()+snapshot.SumSize-head))
+	if err != nil {
+		return nil, err
+	}
+	unused, err := io.Copy(io.Discard, in) // the checksum of the packed file is at its end
+	switch {
+	case err != nil:
+		return nil, err
+	case unused == 0:
+		return snapshot.OpenContent(name, out, head+rest)
+	case (head+rest+unused)%sectorSize != 0:
+		return nil, fmt.Errorf("%s: %w: it has %d bytes after its database", name,
+			snapshot.ErrDamaged, unused)
+	}
+	return snapshot.OpenContent(name, out, stated.Size()) // a running etcd keeps spare pages
 }
 
 func withSpaceAdvice(err error) error {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -58,6 +59,24 @@ func TestCompressedBackups(t *testing.T) {
 	require.NoError(t, os.Remove(scratch), "no file is left")
 	_, err = open(t, zipOf(t, content, "s.db"), nil)
 	require.ErrorContains(t, err, "Set TMPDIR")
+}
+
+func TestUnpackingStopsAtTheStatedSize(t *testing.T) {
+	changes := randomChanges(100, 3000)
+	content := backupOf(t, changes, 1)
+	pages, zeros := content[:len(content)-snapshot.SumSize], make([]byte, 1<<20)
+	_, err := open(t, zipOf(t, slices.Concat(content, zeros), "s.db"), nil)
+	require.ErrorContains(t, err, "1048576 bytes after its database")
+
+	gzipOf := func(content []byte) []byte { return packedForms(t, content)[0] }
+	for _, packed := range [][]byte{gzipOf(slices.Concat(pages, zeros)),
+		slices.Concat(gzipOf(content[:99]), gzipOf(content[99:]), zeros[:3])} {
+		f, err := open(t, packed, nil)
+		require.NoError(t, err)
+		require.EqualValues(t, len(pages), f.db.Length())
+		require.Equal(t, changes, changesAfter(t, f, 1))
+		f.Close()
+	}
 }
 
 // A compressed file with any damage is refused, or has all its changes.
