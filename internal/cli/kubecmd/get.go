@@ -84,6 +84,9 @@ func (p *objectPrinter) printAll(ctx context.Context) error {
 	if err := cmp.Or(err, p.table.Flush(), p.out.Flush()); err != nil {
 		return err
 	}
+	if _, isManifest := listFrames[p.format]; isManifest && p.printed > 0 {
+		p.Note("Left out: metadata.uid. A copy gets a new UID. `cairn kube undo` keeps the old one.")
+	}
 	if p.unreadable > 0 {
 		err = fmt.Errorf("cannot show %s. `cairn kube undo` brings back an encrypted object "+
 			"without reading it", words.Counted(p.unreadable, "object"))

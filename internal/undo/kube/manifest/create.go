@@ -6,21 +6,26 @@ import (
 	"strings"
 )
 
-// Creatable returns the object in a form that "kubectl create" accepts. The notes have each field
-// that it lacks for that reason.
+// Creatable returns the object in a form that "kubectl create" accepts, and whose copy lasts. The
+// notes have each field that it lacks for that reason, apart from the object's own UID.
 func (o Object) Creatable() (_ Object, notes []string) {
 	o = o.Brief()
 	if o[unknownKind] != nil {
 		return o, []string{fmt.Sprint(o[unknownKind], ". kubectl cannot create it from this text")}
 	}
-	leaveOut := func(parent map[string]any, name, path string) {
-		if value, ok := parent[name]; ok {
-			text, _ := json.Marshal(value) // it has only the types of JSON
-			notes = append(notes, fmt.Sprintf("left out, because kubectl create refuses it: %s: %s",
-				path, text))
-			delete(parent, name)
+	because := func(reason string) fieldVisitor {
+		return func(parent map[string]any, name, path string) {
+			if value, ok := parent[name]; ok {
+				text, _ := json.Marshal(value) // it has only the types of JSON
+				notes = append(notes, fmt.Sprintf("left out, because %s: %s: %s", reason, path, text))
+				delete(parent, name)
+			}
 		}
 	}
+	delete(o.Map("metadata"), "uid")
+	o.eachTieToUID(because("it depends on an old UID"))
+
+	leaveOut := because("kubectl create refuses it")
 	eachUnknown(o.Map(), nil, leaveOut)
 	switch spec := o.Map("spec"); fmt.Sprint(o["apiVersion"], " ", o["kind"]) {
 	case "apiextensions.k8s.io/v1beta1 CustomResourceDefinition":
