@@ -1,11 +1,14 @@
 package undo
 
 import (
+	"context"
 	"maps"
 	"slices"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/checks"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -18,6 +21,8 @@ type Caution struct {
 	NeedsPause bool
 	// HiddenOwners is set if Top is not in the plan, but has encrypted objects of the plan.
 	HiddenOwners bool
+	// Lost has the objects that an undo by names needs, to bring back all that the plan does.
+	Lost []kube.Key
 }
 
 // Caution returns that of the plan, if it has one.
@@ -29,7 +34,7 @@ func (p *Plan) Caution() (c Caution, found bool) {
 			top = kube.Key{Folder: kube.Namespaces, Name: r.hiddenIn}
 		}
 		if top.Folder != "" && !c.Top.IsNamespace() {
-			c, found = Caution{root, top, top.IsNamespace() || p.NeedsPause(), hidden}, true
+			c, found = Caution{root, top, top.IsNamespace() || p.NeedsPause(), hidden, r.lost}, true
 		}
 	}
 	return c, found
@@ -43,6 +48,37 @@ func (p *Plan) NeedsPause() bool {
 		}
 	}
 	return false
+}
+
+// PauseEndsStore reports whether the controllers share a process with the store, as in k3s. Each
+// server of k3s keeps its certificate in this Secret.
+func PauseEndsStore(ctx context.Context, c *client.Client, root kube.Root) (bool, error) {
+	kv, err := GetOne(ctx, c, root.Key("secrets", "kube-system", "k3s-serving"),
+		client.WithKeysOnly())
+	return kv != nil, err
+}
+
+// noteLost keeps a revived object, unless it comes back with another one of the plan.
+func (r *Review) noteLost(k kube.Key, w bulk.Write, revived bool) {
+	_, isRecord := kube.RecordOf(k) // --keep-history only marks it
+	if w.Delete || (!revived && !isRecord) ||
+		intent.IsOwn(k, r.planned[k].Object, []byte(w.Value)) {
+		return
+	}
+	definition, _ := k.Definition()
+	parents := []kube.Key{definition, {Folder: kube.Namespaces, Name: k.Namespace}}
+	for _, owner := range r.planned[k].Owners {
+		for _, o := range r.names[owner.Name] {
+			if r.planned[o].UID == owner.UID {
+				parents = append(parents, o)
+			}
+		}
+	}
+
+	comesBack := func(o kube.Key) bool { return r.planned[o].Exists() && !r.Live(o).Stays() }
+	if !slices.ContainsFunc(parents, comesBack) {
+		r.lost = append(r.lost, k)
+	}
 }
 
 // checkControllers notes what running controllers would do after a write.
@@ -72,13 +108,14 @@ func namespaceWithHiddenOwners(
 ) (first string) {
 	inNamespace, inFolder := map[string]int{}, map[[2]string]int{}
 	for k := range planned {
-		if revived[k] {
+		if _, isRecord := kube.RecordOf(k); revived[k] && !isRecord {
 			inNamespace[k.Namespace]++
 			inFolder[[2]string{k.Namespace, k.Folder}]++
 		}
 	}
 	for k, v := range planned {
-		if k.Namespace == "" || !v.Form.Encrypted() {
+		_, isRecord := kube.RecordOf(k) // Helm gives it no owner, and no dependent
+		if isRecord || k.Namespace == "" || !v.Form.Encrypted() {
 			continue
 		}
 		owners := inNamespace[k.Namespace] + inNamespace[""]

@@ -148,3 +148,9 @@ func (h History) Changes(ctx context.Context, r Range, each func(Change) error) 
 
 // Restarted implements Source. Changes of keys do not show a restart.
 func (History) Restarted(context.Context, kube.Root) bool { return true }
+
+// LooksForeign implements Source.
+func (History) LooksForeign() bool { return false }
+
+// Flags implements Source.
+func (h History) Flags(kube.Key) (int64, string) { return h.Revision, "" }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -22,15 +23,17 @@ type kubeFacts struct {
 	moment Source
 	err    error
 
-	planned   map[kube.Key]checks.Value // the changes that no check has left out
-	live      map[kube.Key]checks.Value
-	before    map[kube.Key]checks.Value
-	uses      map[[2]string]bool         // by folder and form
-	finished  map[string]map[string]bool // UIDs, by prefix
-	reserved  map[string][]kube.Key
-	names     map[string][]kube.Key // of the planned objects
-	index     *liveIndex
-	restarted *bool
+	planned    map[kube.Key]checks.Value // the changes that no check has left out
+	live       map[kube.Key]checks.Value
+	before     map[kube.Key]checks.Value
+	uses       map[[2]string]bool         // by folder and form
+	finished   map[string]map[string]bool // UIDs, by prefix
+	folders    map[string][]kube.Key      // the live and the planned objects
+	holders    map[string][]kube.Key      // of those folders, by allocation
+	oldFolders map[string]bool            // the prefixes that before has whole
+	names      map[string][]kube.Key      // of the planned objects
+	index      *liveIndex
+	restarted  *bool
 }
 
 // liveIndex is what the garbage collector knows. It costs a read of all objects.
@@ -45,13 +48,16 @@ func newKubeFacts(
 	return &kubeFacts{ctx: ctx, client: c, root: root, moment: moment,
 		planned: map[kube.Key]checks.Value{}, live: map[kube.Key]checks.Value{},
 		before: map[kube.Key]checks.Value{}, uses: map[[2]string]bool{},
-		finished: map[string]map[string]bool{}, names: map[string][]kube.Key{}}
+		finished: map[string]map[string]bool{}, names: map[string][]kube.Key{},
+		folders: map[string][]kube.Key{}, holders: map[string][]kube.Key{},
+		oldFolders: map[string]bool{}}
 }
 
 // brief drops the body of an object, unless checks of other objects read it.
 func brief(k kube.Key, v checks.Value) checks.Value {
-	if !slices.Contains([]string{kube.Definitions, kube.APIServices, kube.Volumes, kube.Claims},
-		k.Folder) {
+	v.Held = v.Allocations(k.Folder)
+	if !slices.Contains([]string{kube.Definitions, kube.APIServices, kube.Volumes, kube.Claims,
+		kube.ServiceRanges, kube.NodePortMap.Folder}, k.Folder) {
 		v.Object = v.Metadata()
 	}
 	return v
@@ -88,7 +94,9 @@ func (c *kubeFacts) After(k kube.Key) checks.Value {
 }
 
 func (c *kubeFacts) Before(k kube.Key) checks.Value {
-	if _, known := c.before[k]; !known {
+	if k.Folder == kube.Claims || k.Folder == kube.Volumes {
+		c.readOldFolder(c.root.Key(k.Folder, ""))
+	} else if _, known := c.before[k]; !known {
 		old := c.moment.Keys(c.ctx, Range{Prefix: c.root.Of(k), Exact: true})
 		c.before[k] = checks.Value{}
 		c.each(old, func(_ kube.Key, value []byte) bool {
@@ -97,6 +105,18 @@ func (c *kubeFacts) Before(k kube.Key) checks.Value {
 		})
 	}
 	return c.before[k]
+}
+
+// readOldFolder is for kinds of which the checks need many: each read of an archive takes long.
+func (c *kubeFacts) readOldFolder(prefix string) {
+	if c.oldFolders[prefix] {
+		return
+	}
+	c.oldFolders[prefix] = true
+	c.each(c.moment.Keys(c.ctx, Range{Prefix: prefix}), func(k kube.Key, value []byte) bool {
+		c.before[k] = checks.Read(value)
+		return true
+	})
 }
 
 func (c *kubeFacts) Uses(folder string, form kube.Form) bool {
@@ -182,21 +202,56 @@ func (c *kubeFacts) Finished(k kube.Key, uid string) bool {
 	return c.finished[prefix][uid]
 }
 
-func (c *kubeFacts) Reserver(what string, except kube.Key) (kube.Key, bool) {
-	if c.reserved == nil {
-		c.reserved = map[string][]kube.Key{}
-		services := c.client.Prefix(c.ctx, c.root.Key(kube.Services, ""))
-		c.each(services, func(k kube.Key, value []byte) bool {
-			for _, what := range checks.Reserved(kube.Decode(value)) {
-				c.reserved[what] = append(c.reserved[what], k)
-			}
-			return true
-		})
+func (c *kubeFacts) All(folder string) []kube.Key {
+	if keys, known := c.folders[folder]; known {
+		return keys
 	}
-	for _, k := range c.reserved[what] {
-		if k != except {
+	var keys []kube.Key
+	add := func(k kube.Key, v checks.Value) {
+		keys = append(keys, k)
+		for _, a := range v.Held {
+			c.holders[a.String()] = append(c.holders[a.String()], k)
+		}
+	}
+
+	c.each(c.client.Prefix(c.ctx, c.root.Key(folder, "")), func(k kube.Key, value []byte) bool {
+		c.live[k] = brief(k, checks.Read(value))
+		add(k, c.live[k])
+		return true
+	})
+	for k, v := range c.planned {
+		if k.Folder == folder {
+			add(k, v)
+		}
+	}
+	c.folders[folder] = keys
+	return keys
+}
+
+func (c *kubeFacts) Rival(of kube.Key, a kube.Allocation) (kube.Key, bool) {
+	c.All(of.Folder)
+	same := func(other kube.Allocation) bool { return other.String() == a.String() }
+	for _, k := range c.holders[a.String()] {
+		if k != of && slices.ContainsFunc(c.After(k).Held, same) {
 			return k, true
 		}
 	}
 	return kube.Key{}, false
+}
+
+// Foreign prefers the identity of Kubernetes to that of the store, which a restore changes.
+func (c *kubeFacts) Foreign() bool {
+	live := c.Live(kube.SystemNamespace).UID
+	if live == "" || c.Before(kube.SystemNamespace).UID == "" {
+		return c.moment.LooksForeign()
+	}
+	return c.Before(kube.SystemNamespace).UID != live
+}
+
+func (c *kubeFacts) Command(verb string, withMoment bool, objects ...kube.Key) string {
+	revision, flags := c.moment.Flags(objects[0])
+	if withMoment {
+		flags = fmt.Sprint(" --at rev:", revision, flags)
+	}
+	return "cairn kube " + verb + " " + kube.Arguments(objects...) + c.root.Flag() + flags
 }

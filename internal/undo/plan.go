@@ -100,7 +100,7 @@ func (p *Plan) consider(ctx context.Context, d difference) error {
 		}
 		return p.onStep(s)
 	case objects != nil:
-		return objects.Add(s.write())
+		return objects.Add(s.write(), d.now)
 	}
 	return p.add(s, s.write())
 }
@@ -176,7 +176,14 @@ func (p *Plan) leaseAlive(ctx context.Context, id int64) (bool, error) {
 }
 
 // Apply sends the writes. Each one checks that its key is as the plan has seen it.
-func (p *Plan) Apply(ctx context.Context) (bulk.Outcome, error) { return p.Writes.Run(ctx) }
+func (p *Plan) Apply(ctx context.Context) (bulk.Outcome, error) {
+	for _, r := range p.reviews {
+		if err := r.reserveNodePorts(ctx); err != nil {
+			return bulk.Outcome{}, bulk.NothingWritten(err)
+		}
+	}
+	return p.Writes.Run(ctx)
+}
 
 // EachMissing calls a function for the restored keys that present lacks. Other programs may have
 // reacted to them.

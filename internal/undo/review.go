@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/checks"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -30,9 +31,10 @@ type Review struct {
 	*kubeFacts
 	writes     bulk.Spool
 	findings   map[checks.Finding][]kube.Key
-	top        kube.Key // see Plan.Caution
-	needsPause bool     // running controllers may delete a written object again
-	hiddenIn   string   // a namespace whose encrypted objects may come back with their owners
+	top        kube.Key   // see Plan.Caution
+	lost       []kube.Key // see noteLost
+	needsPause bool       // running controllers may delete a written object again
+	hiddenIn   string     // a namespace whose encrypted objects may come back with their owners
 }
 
 func newReview(c *kubeFacts) *Review {
@@ -47,9 +49,16 @@ func written(w bulk.Write) checks.Value {
 	return checks.Read([]byte(w.Value))
 }
 
-// Add takes a write that the checks will judge.
-func (r *Review) Add(w bulk.Write) error {
+// Add takes a write that the checks will judge. live is nil if the key is gone.
+func (r *Review) Add(w bulk.Write, live *client.KeyValue) error {
 	k := r.root.Parse(w.Key)
+	if live != nil && !w.Delete {
+		value := intent.Reset(k, []byte(w.Value), live.Value)
+		if w.Lease == live.Lease && intent.OnlyStatusDiffers(w.Key, live.Value, value) {
+			return nil
+		}
+		w.Value = string(value)
+	}
 	r.planned[k], r.names[k.Name] = brief(k, written(w)), append(r.names[k.Name], k)
 	return r.writes.Add(w)
 }
@@ -126,13 +135,29 @@ func (r *Review) judge(decided func(_ kube.Key, _ bulk.Write, passed bool) error
 		w.MayEnd = r.planned[k].Deleting ||
 			slices.ContainsFunc(warnings[k], func(f checks.Finding) bool { return f.MayEnd })
 		r.checkControllers(k, w)
-		uid, retained := r.planned[k].Claim()
-		if k.Folder == kube.Volumes && uid != "" && !retained {
-			// Kubernetes deletes the data of a volume that it sees without its claim.
-			w.Created, w.Needs = math.MaxInt64, r.root.Of(r.planned[k].ClaimKey())
+		r.noteLost(k, w, revived[k])
+		if claim, found := r.claimBefore(k, w); found {
+			w.Created, w.Needs = math.MaxInt64, r.root.Of(claim)
 		}
 		return cmp.Or(r.err, decided(k, w, true))
 	})
+}
+
+// claimBefore returns a claim that Kubernetes must see before an object. It would delete the data
+// of a volume without its claim, and give a StatefulSet an empty one.
+func (r *Review) claimBefore(k kube.Key, w bulk.Write) (_ kube.Key, found bool) {
+	switch k.Folder {
+	case kube.Volumes:
+		uid, retained := r.planned[k].Claim()
+		return r.planned[k].ClaimKey(), uid != "" && !retained
+	case "statefulsets":
+		for _, claim := range written(w).MountedClaims(k) {
+			if v := r.planned[claim]; v.Exists() {
+				return claim, v.Owners == nil // the collector must not see it before its owner
+			}
+		}
+	}
+	return kube.Key{}, false
 }
 
 // refusals counts the objects that the undo should write, and must not.
@@ -228,6 +253,14 @@ func (p *Plan) ReviewOf(ctx context.Context, root kube.Root) *Review {
 		p.reviews[root] = newReview(newKubeFacts(ctx, p.cluster.Client, root, p.source))
 	}
 	return p.reviews[root]
+}
+
+// ReusePast takes what an earlier plan has read of the same moment. That can take long, and the
+// controllers may be paused now.
+func (r *Review) ReusePast(earlier *Review) {
+	if earlier != nil {
+		r.before, r.oldFolders = earlier.before, earlier.oldFolders
+	}
 }
 
 // Findings returns what the checks have found. Objects of the namespace home need no further name.

@@ -64,7 +64,11 @@ func (f *RunFinder) group(requests []request) (groups []requestGroup) {
 	var open []int                // indexes of groups
 	ofDeletion := map[int64]int{} // by the revision with which it began
 	for _, r := range requests {
-		if i, found := ofDeletion[r.follows]; found {
+		if r.uninstall == r.revision {
+			ofDeletion[r.uninstall] = len(groups)
+			groups = append(groups, requestGroup{}) // it is never open to other requests
+		}
+		if i, found := ofDeletion[cmp.Or(r.uninstall, r.follows)]; found {
 			groups[i].requests = append(groups[i].requests, r)
 			groups[i].keys += r.keys
 			continue
@@ -142,5 +146,31 @@ func (f *RunFinder) runOf(g requestGroup) Run {
 		run.Newest, run.Owned = max(run.Newest, r.newest), run.Owned+r.owned
 		run.Alone = run.Alone && r.newest < run.First && r.follows == 0
 	}
+	run.name(g.requests)
 	return run
+}
+
+// name fills in what tells people which mistake a run is.
+func (run *Run) name(requests []request) {
+	if first := requests[0]; first.uninstall > 0 {
+		run.Release = first.helm.Release
+	}
+	run.Prefix = run.Key
+	seen := map[string]bool{}
+	for _, r := range requests {
+		if !r.isSubject() {
+			continue
+		}
+		run.Prefix = commonPrefix(run.Prefix, r.key[:r.shared])
+		run.Batched = run.Batched || r.changes > 1
+		if !seen[r.key] {
+			seen[r.key] = true
+			run.Subjects = append(run.Subjects, Subject{r.key, r.objectKind, r.revision, r.version})
+		}
+	}
+	if run.Root == "" { // the status of an object raises its version, too
+		slices.SortStableFunc(run.Subjects, func(a, b Subject) int {
+			return cmp.Compare(a.version, b.version)
+		})
+	}
 }

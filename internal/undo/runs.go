@@ -17,7 +17,7 @@ const (
 	runGap = 100
 
 	maxRequestBytes = 16 << 20 // of the requests of one kind that a finder remembers
-	requestOverhead = 224      // bytes of memory
+	requestOverhead = 304      // bytes of memory
 	maxOpenRuns     = 64       // that a request may join
 	authorSamples   = 200      // requests of a long run that must agree on its user
 )
@@ -50,6 +50,13 @@ type Run struct {
 	// Root and ObjectKind are set if Key has an object of Kubernetes.
 	Root       kube.Root
 	ObjectKind string
+	// Subjects has a key of each request that has not followed from another one. The keys that are
+	// written least often come first: a busy one is rarely the mistake.
+	Subjects []Subject
+	Prefix   string // that all keys of these requests share
+	Batched  bool   // a request has several keys, so Subjects lacks some
+	// Release is set for a helm uninstall. Key is then the record that Helm has marked.
+	Release kube.Release
 	// Alone is set for a Deletion if an undo to the revision before it brings back just what the
 	// run has deleted.
 	Alone bool
@@ -60,20 +67,32 @@ type Run struct {
 	Cut bool
 }
 
+// Subject is a key of a run.
+type Subject struct {
+	Key      string
+	Kind     string // of its object, if that is readable
+	Revision int64
+	version  int64
+}
+
 // request is what one revision has done to keys that are no locks or instances.
 type request struct {
-	revision int64
-	before   int64 // the revision of the request before it, of any kind
-	time     time.Time
-	user     string
-	kind     RunKind
-	keys     int64
-	key      string
-	lease    int64 // if all keys have the same one
-	oldest   int64 // the earliest revision of what it has destroyed: a key, or a value
-	newest   int64 // the latest revision of a value that it has destroyed
-	owned    int64 // see Run.Owned
-	changes  int
+	revision  int64
+	before    int64 // the revision of the request before it, of any kind
+	time      time.Time
+	user      string
+	kind      RunKind
+	keys      int64
+	key       string
+	lease     int64 // if all keys have the same one
+	oldest    int64 // the earliest revision of what it has destroyed: a key, or a value
+	newest    int64 // the latest revision of a value that it has destroyed
+	owned     int64 // see Run.Owned
+	changes   int
+	version   int64 // of key
+	shared    int   // bytes of key with which all keys begin
+	wanted    bool  // see RunFinder.Wants
+	uninstall int64 // the revision of the mark, if it is a part of a helm uninstall
 	objectChange
 }
 
@@ -83,6 +102,7 @@ type objectChange struct {
 	objectKind string
 	automatic  bool
 	follows    int64 // the revision of the deletion that it continues
+	helm       intent.HelmRole
 }
 
 // RunFinder groups changes into runs. It skips what programs do with their leases: locks,
@@ -97,8 +117,11 @@ type RunFinder struct {
 	Fold bool
 	// Author, if set, finds users that the changes lack. Runs asks it only about its result.
 	Author func(revision int64, key string, deleted bool) string
+	// Wants, if set, selects the runs that have at least one such change. They stay whole.
+	Wants func(key string, v intent.Verdict) bool
 
 	current  request
+	joined   bool // see finish
 	requests [Creation + 1][]request
 	bytes    [Creation + 1]int
 	forgot   [Creation + 1]bool
@@ -125,10 +148,13 @@ func (f *RunFinder) Add(c Change) intent.Verdict {
 	r := f.requestOf(c, version.GetLease())
 	if r.changes == 1 || kind < r.kind {
 		r.kind, r.key, r.keys, r.oldest = kind, key, 0, math.MaxInt64
-		r.objectChange = objectChange{v.Root, v.Kind, v.Automatic, v.Deletion.Began}
+		r.objectChange = objectChange{v.Root, v.Kind, v.Automatic, v.Deletion.Began, v.Helm}
+		r.version, r.shared = version.GetVersion(), len(key)
 	}
+	r.shared = len(commonPrefix(r.key[:r.shared], key))
+	r.wanted = r.wanted || f.Wants == nil || f.Wants(key, v)
 	if r.changes > 1 { // an API server writes one key at a time
-		r.automatic, r.follows = false, 0
+		r.automatic, r.follows, r.helm = false, 0, intent.HelmRole{}
 	}
 	if kind == r.kind && (r.follows == 0 || v.Begins) {
 		r.keys++
@@ -166,7 +192,38 @@ func (f *RunFinder) requestOf(c Change, lease int64) *request {
 	return r
 }
 
-func (r request) size() int { return len(r.key) + len(r.objectKind) + requestOverhead }
+func (r request) size() int {
+	release := r.helm.Release
+	return len(r.key) + len(r.objectKind) + len(release.Namespace) + len(release.Name) +
+		requestOverhead
+}
+
+// isSubject is false for a request that has only followed from another deletion.
+func (r request) isSubject() bool { return r.follows == 0 || r.follows == r.revision }
+
+func commonPrefix(a, b string) string {
+	n := 0
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return a[:n]
+}
+
+// finish follows the last Add.
+func (f *RunFinder) finish() {
+	f.finishRequest()
+	if !f.joined {
+		f.requests, f.joined = joinUninstalls(f.requests), true
+	}
+}
+
+// wantedGroups returns the runs of a kind, the newest first.
+func (f *RunFinder) wantedGroups(kind RunKind) []requestGroup {
+	f.finish()
+	return slices.DeleteFunc(f.group(f.requests[kind]), func(g requestGroup) bool {
+		return !slices.ContainsFunc(g.requests, func(r request) bool { return r.wanted })
+	})
+}
 
 func (f *RunFinder) finishRequest() {
 	r := f.current
@@ -190,8 +247,7 @@ func (f *RunFinder) finishRequest() {
 
 // Runs returns up to n runs of a kind, the newest first. Call it after the last Add.
 func (f *RunFinder) Runs(kind RunKind, n int) (runs []Run) {
-	f.finishRequest()
-	groups := f.group(f.requests[kind])
+	groups := f.wantedGroups(kind)
 	if f.Fold && len(groups) > n {
 		groups = foldRepeats(groups)
 	}
@@ -206,9 +262,8 @@ func (f *RunFinder) Runs(kind RunKind, n int) (runs []Run) {
 
 // Largest returns the run of a kind with the most keys, and the newest among equal ones.
 func (f *RunFinder) Largest(kind RunKind) (_ Run, ok bool) {
-	f.finishRequest()
-	groups := f.group(f.requests[kind])
-	if groups == nil {
+	groups := f.wantedGroups(kind)
+	if len(groups) == 0 {
 		return Run{}, false
 	}
 	byKeys := func(a, b requestGroup) int { return cmp.Compare(a.keys, b.keys) }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // finderOf plays requests from revision 10 on: "-a" deletes a key, "=a" puts it, "@ann" changes the
@@ -159,4 +160,24 @@ func TestRepeatedWritesMakeRoom(t *testing.T) {
 		requests += run.Requests + run.Repeats
 	}
 	require.EqualValues(t, 61, requests)
+}
+
+func TestARunNamesItsQuietestKeyFirst(t *testing.T) {
+	run := finderOf("=a =a =a =b").Runs(Overwrite, 1)[0]
+	require.Equal(t, "b a", run.Subjects[0].Key+" "+run.Subjects[1].Key)
+	require.Equal(t, "mail/", finderOf("=mail/1 =mail/2").Runs(Creation, 1)[0].Prefix)
+}
+
+func TestTheLeaseOfTheManagerPartsMistakesWithoutTimes(t *testing.T) {
+	f := NewMistakeFinder(kube.DefaultRoot, "")
+	const object = `{"apiVersion":"v1","kind":"K","metadata":{},"spec":{"renewTime":"%s"}}`
+	for i, second := range []string{"00", "30", "32"} {
+		value := fmt.Appendf(nil, object, "2027-01-01T00:00:"+second+".000000Z")
+		lease := &client.KeyValue{Key: []byte(kube.DefaultRoot.Of(kube.ManagerLease)), Value: value}
+		kv := &client.KeyValue{Key: []byte("/registry/roles/a/" + second), Value: value}
+		f.Add(Change{Revision: int64(2 + 2*i), Kv: kv, Previous: kv, Deleted: true})
+		f.Add(Change{Revision: int64(3 + 2*i), Kv: lease})
+	}
+	all := f.Mistakes()
+	require.Equal(t, "[roles/00 roles/30] [roles/32]", fmt.Sprint(all[0].Objects, all[1].Objects))
 }

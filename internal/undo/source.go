@@ -34,6 +34,10 @@ type Source interface {
 	Changes(context.Context, Range, func(Change) error) error
 	// Restarted is false only if the API servers of Kubernetes are the processes of the moment.
 	Restarted(context.Context, kube.Root) bool
+	// LooksForeign reports whether the source seems to be the past of another store.
+	LooksForeign() bool
+	// Flags returns the moment of an object, and the flags with which a command reads the source.
+	Flags(kube.Key) (revision int64, flags string)
 }
 
 // Change is one change of one key.

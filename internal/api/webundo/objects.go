@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
@@ -24,9 +23,21 @@ const (
 )
 
 type objectName struct {
-	Kind      string `json:"kind"` // the resource if the object is encrypted
+	Kind      string `json:"kind"` // may be the resource if the object is encrypted
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name"`
+}
+
+// encryptedKinds has the kinds that clusters usually encrypt, by their folders.
+var encryptedKinds = map[string]string{"secrets": "Secret", "configmaps": "ConfigMap"}
+
+// hasName reports whether a row could show a text for an object: as its kind, or at the start of
+// its namespace, its name, or its Helm release.
+func hasName(key string, v intent.Verdict, text string) bool {
+	o, release := nameOf(v.Root, key, v.Kind), v.Helm.Release
+	return o != nil && (strings.EqualFold(o.Kind, text) ||
+		strings.Contains("/"+o.Namespace+"/"+o.Name, "/"+text) ||
+		strings.Contains("/"+release.Namespace+"/"+release.Name, "/"+text))
 }
 
 // nameOf returns nil without a root.
@@ -36,7 +47,7 @@ func nameOf(root kube.Root, key, kind string) *objectName {
 	}
 	k := root.Parse(key)
 	kind = strings.Clone(kind[:min(len(kind), maxKindBytes)])
-	return &objectName{cmp.Or(kind, k.Resource()), k.Namespace, k.Name}
+	return &objectName{cmp.Or(kind, encryptedKinds[k.Folder], k.Resource()), k.Namespace, k.Name}
 }
 
 // objectOf returns nil for a plain key.
@@ -121,14 +132,15 @@ func pausingCommand(plan *undo.Plan, at int64) string {
 	if !c.NeedsPause {
 		return ""
 	}
-	line := "cairn kube undo " + words.ShellWord(c.Top.String())
-	if c.Top.Namespace != "" {
-		line += " -n " + words.ShellWord(c.Top.Namespace)
+	if c.Lost == nil {
+		c.Lost = []kube.Key{c.Top}
 	}
-	if c.Root != kube.DefaultRoot { // the command would prefer a cluster below the usual prefix
-		line += " --etcd-prefix " + words.ShellWord(string(c.Root))
+	var lines []string
+	for _, objects := range undo.ByNamespace(c.Lost) {
+		lines = append(lines, fmt.Sprint("cairn kube undo ", kube.Arguments(objects...),
+			c.Root.Flag(), " --at rev:", at))
 	}
-	return fmt.Sprint(line, " --at rev:", at)
+	return strings.Join(lines, "; ")
 }
 
 // withoutFlags says in the words of the page what the checks say for the command line.

@@ -32,14 +32,19 @@ type objectHistory struct {
 
 func historyCommand(q *query) *cobra.Command {
 	h := &objectHistory{query: q}
+	q.kindIsOptional = true
 	var since string
 	cmd := &cobra.Command{
-		Use:   "history KIND[/NAME]",
-		Short: "Lists the changes of objects, each with a diff",
-		Long: `Lists the changes of objects, each with a diff of the YAML. The diff has no
+		Use:   "history [KIND[/NAME]]",
+		Short: "Lists the mistakes in a namespace, or the changes of objects",
+		Long: `Without a kind, it lists what people have deleted or changed in a namespace: one line
+for each mistake, with the command that undoes it.
+
+With a kind, it lists the changes of objects, each with a diff of the YAML. The diff has no
 managedFields, and masks the values of Secrets. The list leaves out changes of only
 the status. The last line has the command that undoes the last change.`,
-		Example: `  cairn kube history cm/settings -n shop
+		Example: `  cairn kube history -n shop
+  cairn kube history cm/settings -n shop
   cairn kube history deploy -A --since rev:400`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if h.limit < 0 {
@@ -82,6 +87,9 @@ func (h *objectHistory) printAll(ctx context.Context) error {
 	if h.since == (archive.At{}) {
 		h.since = h.usualStart()
 	}
+	if h.selectors == nil {
+		return h.printMistakes(ctx)
+	}
 	found, untimed := map[selector]bool{}, false
 	log, err := h.eachChange(ctx, h.selectors, h.since, func(k kube.Key, c past.Change) {
 		untimed = untimed || c.In.Time.IsZero()
@@ -105,6 +113,9 @@ func (h *objectHistory) printAll(ctx context.Context) error {
 		h.Note("Warning: --since cannot leave out changes without a time.")
 	}
 	h.summarize(log)
+	if !h.isNamed() && h.mistake.Kv != nil && !log.Forks {
+		h.offerWholeMistake(ctx)
+	}
 	return h.reportMissing(ctx, found)
 }
 

@@ -45,12 +45,13 @@ Through a link with the name kubectl-cairn, it also runs as "kubectl cairn".`
 // query is what the subcommands share: a source, and the objects that the user has named in it.
 type query struct {
 	past.OldKeys
-	machine       fs.FS
-	namespace     string
-	allNamespaces bool
-	etcdPrefix    string
-	momentTexts   layout.Repeated
-	writes        bool // the command needs a cluster also beside a file
+	machine        fs.FS
+	namespace      string
+	allNamespaces  bool
+	etcdPrefix     string
+	momentTexts    layout.Repeated
+	writes         bool // the command needs a cluster also beside a file
+	kindIsOptional bool
 
 	cmd       *cobra.Command
 	notGiven  []string // flags; a variable or the node may have set them since
@@ -84,7 +85,7 @@ func (q *query) repeat(except ...string) string {
 // run opens the source, and resolves the arguments for the work.
 func (q *query) run(cmd *cobra.Command, args []string, work func(context.Context) error) error {
 	references, err := parseReferences(args)
-	if err != nil {
+	if err != nil && (len(args) > 0 || !q.kindIsOptional) {
 		return err
 	}
 	cfg, err := q.configure(cmd)

@@ -102,7 +102,9 @@ func embeddedStore(machine fs.FS, server string) (nodeStore, error) {
 	if _, err := fs.Stat(machine, certs[1:]+"/client.key"); err != nil {
 		return nodeStore{}, err
 	}
-	if _, err := fs.Stat(machine, server+"/db/state.db"); err == nil {
+	// A node that has once run alone keeps its old SQLite file beside the log of its etcd.
+	_, etcdErr := fs.Stat(machine, server+"/db/etcd/member/wal")
+	if _, err := fs.Stat(machine, server+"/db/state.db"); err == nil && etcdErr != nil {
 		return nodeStore{}, errors.New("it keeps its objects in SQLite, which cairn cannot read")
 	}
 	return nodeStore{origin: certs, flags: map[string]string{"endpoints": "https://127.0.0.1:2379",

@@ -36,6 +36,10 @@ func TestEachDistributionTellsItsStore(t *testing.T) {
 	_, err := findNodeStores(fstest.MapFS{k3s + "client.key": {},
 		"var/lib/rancher/k3s/server/db/state.db": {}})
 	require.ErrorContains(t, err, "SQLite")
+	_, err = findNodeStores(fstest.MapFS{k3s + "client.key": {},
+		"var/lib/rancher/k3s/server/db/state.db":              {},
+		"var/lib/rancher/k3s/server/db/etcd/member/wal/0.wal": {}})
+	require.NoError(t, err, "the SQLite file is an old one")
 	_, err = findNodeStores(fstest.MapFS{kubeadmManifest: staticPod("args", "")})
 	require.ErrorContains(t, err, "has no --etcd-servers")
 }

@@ -98,6 +98,9 @@ func (q *query) resolve(ctx context.Context, references []reference) error {
 				return err
 			}
 		}
+		if err := q.preferDefinition(ctx, found); err != nil {
+			return err
+		}
 		s := selector{kube.Key{Folder: found.folder, Name: ref.name}, found.namespaced}
 		if found.namespaced && !q.allNamespaces {
 			s.Namespace = q.namespace
@@ -107,6 +110,20 @@ func (q *query) resolve(ctx context.Context, references []reference) error {
 		}
 	}
 	return nil
+}
+
+// preferDefinition is for the kinds of OpenShift: MicroShift has some of them as custom resources.
+func (q *query) preferDefinition(ctx context.Context, r *resource) error {
+	if !strings.HasPrefix(r.folder, kube.OpenShiftKinds) {
+		return nil
+	}
+	defined, err := q.definedResources(ctx)
+	for _, other := range defined {
+		if other.group == r.group && other.names[0] == r.names[0] {
+			*r = other
+		}
+	}
+	return err
 }
 
 func unknownKind(word string, known []resource) error {

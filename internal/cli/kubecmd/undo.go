@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/cli/undo"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -48,8 +49,8 @@ func (q *query) undo(ctx context.Context, request *undo.NamedUndo) (err error) {
 	}
 	for _, s := range q.selectors {
 		if s.Name == "" {
-			return etcdctl.BadArgs("name the object, as in %sNAME. `cairn kube history` lists the "+
-				"changed ones", words.Shown(s.String()))
+			return etcdctl.BadArgs("name the object, as in %sNAME. `cairn kube history -n %s` "+
+				"prints the command for all objects of a mistake", words.Shown(s.String()), q.namespace)
 		}
 		if s.spansNamespaces() {
 			if s.Namespace, err = q.onlyNamespaceOf(ctx, s); err != nil {
@@ -62,14 +63,13 @@ func (q *query) undo(ctx context.Context, request *undo.NamedUndo) (err error) {
 	request.Repeat, request.StoreFlags = q.repeat, q.node.flagText()
 	builtIn := builtInResources(q.root)
 	request.NamesOf = func(k kube.Key) []string { return namesOf(k, builtIn) }
-	if q.node.distribution == "k3s" {
-		request.PauseWarning = "Warning: the controllers of k3s share a process with its API server " +
-			"and its etcd, which a pause would end. Run each server with " +
-			"--disable-controller-manager meanwhile, and give only --yes."
-	}
+	request.OnK3s = q.node.distribution == "k3s"
 	err = request.Run(ctx, q.cmd, q.client)
 	if missing, ok := errors.AsType[undo.NoTargetError](err); ok {
-		return fmt.Errorf("%w%s", err, q.suggest(ctx, selector{Key: missing.Object}))
+		lastLine := missing.LastLine
+		missing.LastLine = ""
+		return fmt.Errorf("%w%s%s", bulk.NothingWritten(missing),
+			q.suggest(ctx, selector{Key: missing.Object}), lastLine)
 	}
 	return err
 }

@@ -81,8 +81,14 @@ const backupAdvice = "To take the keys from a backup: "
 
 // WithBackupAdvice completes the error for a moment that the cluster does not have.
 func (o *OldKeys) WithBackupAdvice(err error) error {
-	return fmt.Errorf("%w\n%s%s", err, backupAdvice, o.BackupLine)
+	return fmt.Errorf("%w%s", err, o.BackupAdvice())
 }
+
+// BackupAdvice is the line that WithBackupAdvice adds.
+func (o *OldKeys) BackupAdvice() string { return "\n" + backupAdvice + o.BackupLine }
+
+// LooksForeign reports whether there is an open backup that does not fit the cluster.
+func (b *Backup) LooksForeign() bool { return b != nil && b.file.Mismatch != "" }
 
 // adviseBackup is for a user who has found nothing, because a compaction has removed it.
 func (h *history) adviseBackup() {

@@ -9,6 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/intent"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // ForPlanner returns the change without what only a history prints.
@@ -76,6 +77,13 @@ func (h *history) offerObject() {
 	d := h.deletion
 	h.runs.JoinUntimed = true
 	for _, run := range h.runs.Runs(undo.Deletion, 1) {
+		if run.Release.Name != "" && run.Last >= d.Began {
+			flags := fmt.Sprint(run.Root.Flag(), " --at rev:", run.First-1, h.undoFlags)
+			h.Note("The last deletion is a helm uninstall of %s.", words.Shown(run.Release.Name))
+			h.Note("To undo the last deletion: %s",
+				ObjectLine("undo", []kube.Key{run.Root.Parse(run.Key)}, flags))
+			return
+		}
 		if run.First < d.Began && run.Revisions.Has(d.Began) {
 			h.Note("The last deletion is a part of a run: %s.", h.describeRun(run))
 			h.Note("To undo them all: %s", h.commandFor(run))

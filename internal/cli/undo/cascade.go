@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -19,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	planner "github.com/cairn-kv/cairn/internal/undo"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -35,6 +35,7 @@ type target struct {
 	hidden []kube.Key       // encrypted objects that may belong to it
 
 	overwritten bool // the moment is that before an overwrite, and not before a deletion
+	isRelease   bool // it stands for a whole release of Helm
 }
 
 func (t *target) String() string {
@@ -46,7 +47,7 @@ func (t *target) String() string {
 
 // wasDeletingAt reports whether a change of an object may be a part of the target's deletion.
 func (t *target) wasDeletingAt(revision int64) bool {
-	resumed := bytes.Equal(t.now.GetValue(), t.value) // an undo writes the target first
+	resumed := intent.SameContent(t.now.GetValue(), t.value) // an undo writes the target first
 	return t.now == nil || kube.Decode(t.now.Value).Deleting ||
 		resumed && revision < t.now.ModRevision
 }
@@ -181,12 +182,29 @@ func (n *objectUndo) findMoment(ctx context.Context, t *target) error {
 			"Give --at with a moment before it: `cairn history %s` lists its changes", t, own.Prefix)
 	}
 	err = fmt.Errorf("found no start of a deletion of %v. Check the name. If only its "+
-		"objects were deleted, give --at, such as --at 10m", t)
+		"objects were deleted, %s", t, n.listAdvice(t))
 	if gone != nil {
 		err = fmt.Errorf("%w\nThe deletion may be too old: %w. %s", err, gone, past.WhoHasMore)
-		err = n.WithBackupAdvice(err)
 	}
-	return NoTargetError{err, t.key}
+	return n.noTarget(err, t, gone != nil)
+}
+
+// listAdvice names no time as a moment, because an etcd knows none.
+func (n *objectUndo) listAdvice(t *target) string {
+	place := "-A"
+	if t.key.IsNamespace() {
+		place = "-n " + layout.ShellKey(t.key.Name)
+	}
+	return "`cairn kube history " + place + n.root.Flag() + n.sourceFlags + "` finds their undo"
+}
+
+// noTarget ends with the advice for a backup, if the mistake may be too old.
+func (n *objectUndo) noTarget(err error, t *target, mayBeOlder bool) error {
+	missing := NoTargetError{error: err, Object: t.key}
+	if mayBeOlder {
+		missing.LastLine = n.BackupAdvice()
+	}
+	return missing
 }
 
 func when(r past.Revision) string {
@@ -288,6 +306,6 @@ func (n *objectUndo) checkStillDeleted(ctx context.Context, t *target) error {
 		return fmt.Errorf("%v exists again. To replace it with the old object: %s", t,
 			n.line(" --changed"))
 	}
-	return fmt.Errorf("%v exists again. For objects that were deleted later, give --at, "+
-		"such as --at 10m. For all that it had before that deletion: %s", t, n.line(""))
+	return fmt.Errorf("%v exists again. For objects that were deleted later, %s. For all that "+
+		"it had before that deletion: %s", t, n.listAdvice(t), n.line(""))
 }

@@ -6,77 +6,61 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/past"
+	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
-// collect adds a target to the old objects, with all that its deletion takes with it, and with the
-// owners without which it would be deleted again.
-func (n *objectUndo) collect(ctx context.Context, t *target) error {
-	all, family := bulk.Spool{Order: bulk.ByKey}, kube.Family{}
-	defer all.Close()
-	if done, err := n.collectOverwritten(ctx, t); done || err != nil {
-		return err
+// collect reads the old objects of targets that share a moment. One pass serves them all.
+func (n *objectUndo) collect(ctx context.Context, all []*target) (err error) {
+	wanted := planner.Targets{Root: n.root, Selects: n.selects,
+		IsNamed:        func(k kube.Key) bool { return n.targetOf(k).key == k },
+		SkipsRevisions: n.named != nil && !n.named.cascadeGiven}
+	var deleted []*target
+	for _, t := range all {
+		t.isRelease, err = n.addRelease(ctx, t, &wanted)
+		done := false
+		if err == nil && !t.isRelease {
+			done, err = n.collectOverwritten(ctx, t)
+		}
+		if err != nil {
+			return err
+		}
+		if !done {
+			deleted, wanted.Keys = append(deleted, t), append(wanted.Keys, t.key)
+		}
 	}
-	related, err := n.relativesOf(ctx, t)
+	if deleted == nil {
+		return nil
+	}
+
+	first := deleted[0]
+	wanted.Related, err = n.relativesOf(ctx, first, wanted)
 	if err != nil {
 		return err
 	}
-	t.Needs = func(key string) bool { return related(n.root.Parse(key)) }
-	err = bulk.EachKey(t.Stream(ctx, n.client), func(kv *client.KeyValue) error {
-		k := n.root.Parse(string(kv.Key))
-		if !related(k) {
-			return nil
-		}
-		if k == t.key {
-			t.value = kv.Value
-		}
-		family[k] = kube.Decode(kv.Value).Metadata()
-		return all.Add(bulk.Restoring(kv))
-	})
+	first.Needs = func(key string) bool { return wanted.Related(n.root.Parse(key)) }
+	found, err := n.objects.Collect(first.Stream(ctx, n.client), wanted)
 	if err != nil {
 		return err
 	}
-	if t.value == nil {
-		n.warnOfNewerObjects(ctx, t)
-		err = fmt.Errorf("%v did not exist at %v. %s", t, t.At, t.earlierMomentAdvice())
-		return NoTargetError{err, t.key}
-	} else if family[t.key].Deleting {
-		return fmt.Errorf("%v was being deleted already at %v. %s", t, t.At, t.earlierMomentAdvice())
+	if n.cascade {
+		first.hidden = found.Hidden
 	}
-	below, above := family.Below(t.key), family.Above(t.key)
-	if n.named != nil && !n.named.cascadeGiven {
-		folder := remadeFolder(t.key, t.value)
-		for k := range below {
-			if k.Folder == folder && family[k].Controlled() && n.targetOf(k).key != k {
-				n.remade[family[k].UID] = true
-			}
+
+	for _, t := range deleted {
+		t.value, t.Revision = found.Values[t.key], first.Revision
+		if t.value == nil {
+			n.warnOfNewerObjects(ctx, t)
+			err = fmt.Errorf("%v did not exist at %v. %s", t, t.At, t.earlierMomentAdvice())
+			return NoTargetError{error: err, Object: t.key}
+		} else if kube.Decode(t.value).Deleting {
+			return fmt.Errorf("%v was being deleted already at %v. %s", t, t.At,
+				t.earlierMomentAdvice())
 		}
 	}
-	places := map[string]bool{} // the namespaces in which they can own something
-	for k := range below {
-		places[k.Namespace] = places[k.Namespace] || k.Folder != kube.Definitions
-		if k.IsNamespace() && n.targetOf(k).key != k &&
-			!related(kube.Key{Folder: "configmaps", Namespace: k.Name}) {
-			n.emptied[k] = true
-		}
-	}
-	return all.Each(func(w bulk.Write) error {
-		switch k := n.root.Parse(w.Key); {
-		case above[k] && !below[k]:
-			n.above[k] = true
-		case k == t.key:
-		case !below[k] && !t.takesAlong(k, w.Value):
-			if n.cascade && (places[""] || places[k.Namespace]) &&
-				kube.IsEncrypted([]byte(w.Value)) {
-				t.hidden = append(t.hidden, k)
-			}
-			return nil
-		case !n.selects(k):
-			return nil
-		}
-		return n.old.Add(w)
-	})
+	return nil
 }
 
 // collectOverwritten adds only the target if it was never deleted. That also saves a read of all
@@ -92,11 +76,16 @@ func (n *objectUndo) collectOverwritten(ctx context.Context, t *target) (done bo
 	}
 	own := t.Below(key)
 	err = bulk.EachKey(own.Stream(ctx, n.client), func(old *client.KeyValue) error {
-		if string(old.Key) != key || !n.named.resets(t.key, old.Value, now.Value) {
+		switch {
+		case string(old.Key) != key:
+			return nil
+		case kube.Decode(old.Value).Deleting && intent.CanCancelDeletion(t.key, now.Value):
+			old.Value = kube.Decode(now.Value).WithoutDeletion().Value()
+		case !n.named.resets(t.key, old.Value, now.Value):
 			return nil
 		}
 		done, t.value, t.Revision = true, old.Value, own.Revision
-		return n.old.Add(bulk.Restoring(old))
+		return n.objects.Old.Add(bulk.Restoring(old))
 	})
 	return done, err
 }

@@ -32,8 +32,8 @@ type NamedUndo struct {
 	Repeat func(except ...string) string
 	// StoreFlags connect `cairn undo`, which does not look for the store of a node by itself.
 	StoreFlags string
-	// PauseWarning, if set, follows the request for a pause.
-	PauseWarning string
+	// OnK3s is set if the store is that of a node of k3s.
+	OnK3s bool
 
 	yes          bool
 	pause        bool
@@ -46,8 +46,11 @@ type NamedUndo struct {
 // NoTargetError says that the source has nothing to undo for an object. The name may be wrong.
 type NoTargetError struct {
 	error
-	Object kube.Key
+	Object   kube.Key
+	LastLine string // the next step if the name is right, after a line break
 }
+
+func (e NoTargetError) Error() string { return e.error.Error() + e.LastLine }
 
 // AddFlags adds the flags that choose what the undo writes.
 func (r *NamedUndo) AddFlags(f *pflag.FlagSet) {
@@ -77,47 +80,90 @@ func (r *NamedUndo) Run(ctx context.Context, cmd *cobra.Command, c *client.Clien
 		replanned: true} // showDiffs lists the objects, in place of their keys
 	u.reverseFlags = r.Repeat(slices.Concat(sources, choices, []string{"etcd-prefix"})...) +
 		r.StoreFlags
+	u.sourceFlags = r.Repeat(append(choices, "etcd-prefix")...)
 	u.BackupLine = past.ObjectLine("undo", r.Objects, u.clusterFlags+" --backup FILE")
 	n := newObjectUndo(u, c)
 	n.named, n.root = r, r.Root
 	return n.run(ctx)
 }
 
-// lastMistake returns the last change of a target that has overwritten it, or has begun its
-// deletion. Its revision is 0 if there is none.
-func (n *objectUndo) lastMistake(
+// objectMistakes are changes of one key. The revision of a missing one is 0.
+type objectMistakes struct {
+	last     past.Change // that has overwritten the object, or has begun its deletion
+	deletion past.Change // the last one
+	gone     *archive.GoneError
+}
+
+// recreated reports whether the last mistake has hit another object than the deleted one.
+func (m objectMistakes) recreated() bool {
+	return m.deletion.Previous != nil &&
+		kube.Decode(m.deletion.Previous.Value).UID != kube.Decode(m.last.Previous.Value).UID
+}
+
+func (n *objectUndo) lastMistakes(
 	ctx context.Context, source *past.OldKeys, k kube.Key,
-) (last past.Change, gone *archive.GoneError, err error) {
+) (m objectMistakes, err error) {
 	own := source.Below(n.root.Of(k))
 	own.Exact = true
-	gone, err = own.Search(ctx, n.client, func(c past.Change) error {
-		if c.BeginsDeletion() || c.Overwrites() {
-			last = c
+	m.gone, err = own.Search(ctx, n.client, func(c past.Change) error {
+		if c.BeginsDeletion() {
+			m.last, m.deletion = c, c
+		} else if c.Overwrites() {
+			m.last = c
 		}
 		return nil
-	}, func() bool { return last.In.Revision > 0 })
-	return last, gone, err
+	}, func() bool { return m.last.In.Revision > 0 })
+	return m, err
+}
+
+// findMomentWithoutMistake is for a target of which the history has nothing to take back.
+func (n *objectUndo) findMomentWithoutMistake(
+	ctx context.Context, t *target, gone *archive.GoneError,
+) error {
+	now, err := past.GetOne(ctx, n.client, n.root.Of(t.key))
+	const none = "found no deletion of %v, and no change by a user. "
+	switch {
+	case err != nil:
+		return err
+	case intent.CanCancelDeletion(t.key, now.GetValue()):
+		n.Say("%v is Terminating since before the history. The undo cancels that deletion.", t)
+		t.Revision, t.At = n.began, archive.At{Revision: n.began}
+		return nil
+	case kube.Decode(now.GetValue()).Deleting:
+		err = fmt.Errorf("%v is Terminating, but the history lacks the start of its deletion", t)
+	case t.key.HoldsObjects():
+		err = fmt.Errorf(none+"If only its objects were deleted, %s", t, n.listAdvice(t))
+	default:
+		err = fmt.Errorf(none+"To take back other changes, give --at", t)
+	}
+	if gone != nil {
+		err = fmt.Errorf("%w\nThe mistake may be too old: %w", err, gone)
+	}
+	return n.noTarget(err, t, gone != nil)
 }
 
 // findNamedMoment is findMoment for an object that may also have been overwritten.
 func (n *objectUndo) findNamedMoment(ctx context.Context, t *target) error {
-	last, gone, err := n.lastMistake(ctx, &t.OldKeys, t.key)
+	found, err := n.lastMistakes(ctx, &t.OldKeys, t.key)
+	if err != nil {
+		return err
+	}
+	last := found.last
+	if found.recreated() && n.resetChanged {
+		last = found.deletion
+	} else if found.recreated() {
+		n.Note("Warning: %v was deleted at %s, and created again. To replace it with the old "+
+			"object: %s", t, when(found.deletion.In),
+			n.lineFor([]kube.Key{t.key}, n.flags+" --changed"))
+	}
+
+	isUninstall, err := n.findUninstallMoment(ctx, t, last)
 	encrypted := kube.IsEncrypted(last.Previous.GetValue())
 	switch {
-	case err != nil:
+	case err != nil || isUninstall:
 		return err
 	case last.In.Revision == 0:
-		err = fmt.Errorf("found no deletion of %v, and no change by a user", t)
-		if t.key.HoldsObjects() {
-			err = fmt.Errorf("%w. If only its objects were deleted, give --at, such as --at 10m",
-				err)
-		} else {
-			err = fmt.Errorf("%w. To take back other changes, give --at", err)
-		}
-		if gone != nil {
-			err = n.WithBackupAdvice(fmt.Errorf("%w\nThe mistake may be too old: %w", err, gone))
-		}
-		return NoTargetError{err, t.key}
+		return n.findMomentWithoutMistake(ctx, t, found.gone)
 	case last.BeginsDeletion() && !encrypted,
 		t.key.HoldsObjects() && (encrypted || len(n.named.Objects) > 1):
 		return n.findMoment(ctx, t)
@@ -151,26 +197,6 @@ func (r *NamedUndo) resets(k kube.Key, then, now []byte) bool {
 	was, is := kube.Decode(then), kube.Decode(now)
 	return was.UID == is.UID && !is.Deleting && (is.Kind != "" || !k.HoldsObjects()) &&
 		!intent.SameContent(then, now)
-}
-
-// remadeFolder returns the kind that the controller of a workload makes anew from the workload
-// alone. Without such objects, the undo needs no pause. A rollout that is paused or half done
-// depends on the old ones.
-func remadeFolder(k kube.Key, value []byte) string {
-	o, _ := manifest.Decode(value)
-	status := o.Map("status")
-	equal := func(a, b string) bool { return fmt.Sprint(status[a]) == fmt.Sprint(status[b]) }
-	switch {
-	case k.Folder == "deployments" && o.Map("spec")["paused"] != true &&
-		equal("replicas", "updatedReplicas"):
-		return "replicasets"
-	case k.Folder == "statefulsets" && equal("currentRevision", "updateRevision"),
-		k.Folder == "daemonsets":
-		return "controllerrevisions"
-	case k.Folder == "cronjobs":
-		return "jobs"
-	}
-	return ""
 }
 
 // showDiffs prints the plan. Without --list, the many objects that come back with a named one get

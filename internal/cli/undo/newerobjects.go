@@ -39,7 +39,8 @@ func (n *objectUndo) warnOfNewerObjects(ctx context.Context, t *target) {
 // was no longer as in the backup then. Otherwise it returns 0.
 func (n *objectUndo) newerMoment(ctx context.Context, t *target) (int64, error) {
 	cluster := &past.OldKeys{App: n.App, Selection: past.Selection{Prefix: n.root.Span()}}
-	last, _, err := n.lastMistake(ctx, cluster, t.key)
+	found, err := n.lastMistakes(ctx, cluster, t.key)
+	last := found.last
 	before := last.In.Revision - 1
 	planned := t.value == nil || n.found.sample[n.root.Of(t.key)]
 	switch {
@@ -56,7 +57,7 @@ func (n *objectUndo) newerMoment(ctx context.Context, t *target) (int64, error) 
 		return 0, err
 	}
 	cluster.At = archive.At{Revision: before}
-	err = bulk.JoinKeys(n.old.Keys(), cluster.Stream(ctx, n.client),
+	err = bulk.JoinKeys(n.objects.Old.Keys(), cluster.Stream(ctx, n.client),
 		func(old, newer *client.KeyValue) error {
 			kv := cmp.Or(old, newer)
 			k := n.root.Parse(string(kv.Key))

@@ -5,23 +5,30 @@ import (
 	"slices"
 	"strings"
 
+	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
-	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
 )
 
-// relativesOf returns a filter for the objects that may own a target, or belong to it.
-func (n *objectUndo) relativesOf(ctx context.Context, t *target) (func(kube.Key) bool, error) {
+// relativesOf returns a filter for the objects that may own the targets, or belong to them. t is
+// the first one.
+func (n *objectUndo) relativesOf(
+	ctx context.Context, t *target, all planner.Targets,
+) (func(kube.Key) bool, error) {
 	if n.named.onlyNamed() {
-		return func(k kube.Key) bool { return k == t.key }, nil
+		return func(k kube.Key) bool { return slices.Contains(all.Keys, k) }, nil
 	}
-	home := t.key.Namespace // no owner reaches into another namespace
-	if t.key.IsNamespace() && (!n.cascade || n.named != nil) {
-		home = t.key.Name
+	keys := slices.Concat(all.Keys, all.Along)
+	homes := map[string]bool{"": all.Releases != nil} // no owner reaches into another namespace
+	for _, k := range keys {
+		if k.IsNamespace() && (!n.cascade || n.named != nil) {
+			k.Namespace = k.Name
+		}
+		homes[k.Namespace] = true
 	}
 	near := func(k kube.Key) bool {
-		return k.Folder != "" && (home == "" || k.Namespace == "" || k.Namespace == home)
+		return k.Folder != "" && (homes[""] || k.Namespace == "" || homes[k.Namespace])
 	}
-	if t.Backup == nil || t.key.IsNamespace() {
+	if t.Backup == nil || t.key.IsNamespace() || len(keys) > 1 || all.Releases != nil {
 		return near, nil
 	}
 	// One more pass over a backup is much cheaper than sorting all these objects.
@@ -84,21 +91,4 @@ func reachable(start string, edges map[string][]string) map[string]bool {
 		}
 	}
 	return found
-}
-
-// takesAlong reports whether Kubernetes deletes an object with the target, although it names no
-// owner, and nobody makes it anew: the Endpoints of a Service without a selector, or the token of a
-// ServiceAccount.
-func (t *target) takesAlong(k kube.Key, value string) bool {
-	switch {
-	case k.Namespace != t.key.Namespace:
-	case t.key.Folder == kube.Services && k.Folder == "services/endpoints" && k.Name == t.key.Name:
-		service, err := manifest.Decode(t.value)
-		return err == nil && len(service.Map("spec", "selector")) == 0
-	case t.key.Folder == "serviceaccounts" && k.Folder == "secrets":
-		secret, _ := manifest.Decode([]byte(value))
-		account := secret.Map("metadata", "annotations")["kubernetes.io/service-account.uid"]
-		return account == kube.Decode(t.value).UID
-	}
-	return false
 }

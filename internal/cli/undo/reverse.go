@@ -39,7 +39,7 @@ func (n *objectUndo) revives(k kube.Key, w bulk.Write) bool {
 			return w.Seen == 0 || kube.Decode(t.now.GetValue()).Deleting
 		}
 	}
-	return n.above[k] && w.Seen == 0
+	return n.objects.Above[k] && w.Seen == 0
 }
 
 // adviseReverse lets Kubernetes delete a revived target: an undo of the revisions would leave what
@@ -59,6 +59,9 @@ func (n *objectUndo) adviseReverse(done bulk.Outcome) {
 	var commands []string
 	for _, k := range revived {
 		line := "kubectl delete " + layout.ShellKey(k.String())
+		if release, isRecord := kube.RecordOf(k); isRecord && n.targetOf(k).isRelease {
+			line = "helm uninstall " + layout.ShellKey(release.Name)
+		}
 		if k.Namespace != "" {
 			line += " --namespace " + layout.ShellKey(k.Namespace)
 		}
@@ -69,7 +72,7 @@ func (n *objectUndo) adviseReverse(done bulk.Outcome) {
 		commands = append(commands, past.RevertLine(n.root.Span(), done.Revisions, n.reverseFlags))
 	}
 	n.Note(reverseAdvice, strings.Join(commands, "; "))
-	if len(revived) > 0 {
+	if strings.HasPrefix(commands[0], "kubectl") {
 		n.Note("If you run that, kubectl deletes at once, without a preview. It also deletes " +
 			"newer objects that belong to these, and can delete their volumes.")
 	}

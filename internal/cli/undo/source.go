@@ -27,8 +27,19 @@ func clusterOf(ctx context.Context, a *command.App, c *client.Client) (planner.C
 
 // source gives the planner the past that the flags name.
 type source struct {
-	moment *past.OldKeys
-	client *client.Client
+	moment   *past.OldKeys
+	client   *client.Client
+	flags    string
+	momentOf func(kube.Key) int64 // may be nil
+}
+
+func (s source) LooksForeign() bool { return s.moment.Backup.LooksForeign() }
+
+func (s source) Flags(k kube.Key) (int64, string) {
+	if s.momentOf != nil {
+		return s.momentOf(k), s.flags
+	}
+	return s.moment.Revision, s.flags
 }
 
 func (s source) within(r planner.Range) *past.OldKeys {

@@ -40,10 +40,12 @@ type undo struct {
 	resetChanged  bool
 	deleteCreated bool
 	values        bool
-	revisionList  layout.Repeated   // the values of --revisions
-	revisions     planner.Revisions // the same, parsed
-	reverseFlags  string            // for the command that undoes this one
-	clusterFlags  string            // for the same undo without its backup
+	revisionList  layout.Repeated      // the values of --revisions
+	revisions     planner.Revisions    // the same, parsed
+	reverseFlags  string               // for the command that undoes this one
+	clusterFlags  string               // for the same undo without its backup
+	sourceFlags   string               // with which `cairn kube` reads the same source
+	momentOf      func(kube.Key) int64 // set if each target has its own revision
 
 	plan     *planner.Plan
 	progress *command.Progress
@@ -105,6 +107,8 @@ leaves out the objects that would destroy data or break the cluster, and names t
 				u.PatternFlags()
 			u.connection = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created",
 				"cascade", "prefix", "pause-controllers", "revisions")
+			u.sourceFlags = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created",
+				"cascade", "prefix", "pause-controllers", "revisions", "list", "values")
 			u.reverseFlags = u.flagsOfReverse(cmd)
 			if err := u.takeRevisions(); err != nil {
 				return err
@@ -199,7 +203,8 @@ func (u *undo) begin(ctx context.Context, c *client.Client) error {
 	choice := planner.Choice{Range: u.Range(), Changed: u.resetChanged, Created: u.deleteCreated,
 		Named: u.Names, Revisions: u.revisions, Values: u.values}
 	u.found, u.progress = differences{}, u.NewProgress("comparing: %s keys")
-	u.plan = planner.NewPlan(cluster, source{&u.OldKeys, c}, choice, u.show)
+	u.plan = planner.NewPlan(cluster, source{&u.OldKeys, c, u.sourceFlags, u.momentOf}, choice,
+		u.show)
 	u.plan.OnProgress, u.plan.OnObject = u.progress.Set, u.countObject
 	u.ShowProgressOf(u.plan.Writes)
 	return nil

@@ -30,11 +30,9 @@ type objectUndo struct {
 	began   int64      // a revision before all writes
 	named   *NamedUndo // nil for `cairn undo`
 
-	old     bulk.Spool        // the objects, each at the moment of its target
-	folders []past.Selection  // that have them, in order
-	above   map[kube.Key]bool // the owners of the targets, and their CRDs
-	emptied map[kube.Key]bool // namespaces that a target owns, and whose objects are not read
-	remade  map[string]bool   // UIDs of objects that controllers make anew
+	objects *planner.ObjectSet
+	review  *planner.Review  // of the last plan
+	folders []past.Selection // that have them, in order
 	kinds   map[string]kindCount
 	leftOut map[string]int64 // by resource
 	revived []kube.Key       // the targets and their owners that the plan brings back
@@ -51,13 +49,12 @@ func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
 }
 
 func newObjectUndo(u *undo, c *client.Client) *objectUndo {
-	return &objectUndo{undo: u, client: c, old: bulk.Spool{Order: bulk.ByKey},
-		above: map[kube.Key]bool{}, emptied: map[kube.Key]bool{}, remade: map[string]bool{}}
+	return &objectUndo{undo: u, client: c, objects: planner.NewObjectSet()}
 }
 
 func (n *objectUndo) run(ctx context.Context) error {
 	u, c := n.undo, n.client
-	defer n.old.Close()
+	defer n.objects.Old.Close()
 	defer n.shown.Close()
 	defer u.close()
 	if err := n.preview(ctx); err != nil {
@@ -67,13 +64,13 @@ func (n *objectUndo) run(ctx context.Context) error {
 		return u.incomplete()
 	}
 	u.previewLine, u.replanned = n.line(""), true
-	paused := n.line(" --yes --pause-controllers")
-	needsPause := u.plan.NeedsPause()
-	if needsPause && n.named != nil && n.named.PauseWarning != "" {
-		u.Note("%s", n.named.PauseWarning)
+	howToStop, err := n.adviceForPause(ctx)
+	if err != nil {
+		return bulk.NothingWritten(err)
 	}
+	needsPause := u.plan.NeedsPause()
 	if !u.yes && needsPause {
-		u.Say("Nothing was written. %s\n  %s", stopControllers, paused)
+		u.Say("Nothing was written. %s", howToStop)
 		return nil
 	} else if !u.yes {
 		u.Say("Nothing was written. To do it: %s", n.line(" --yes"))
@@ -82,32 +79,29 @@ func (n *objectUndo) run(ctx context.Context) error {
 	if err := u.plan.Writes.CheckLargest(ctx); err != nil {
 		return bulk.NothingWritten(err)
 	}
-	manager := &controllerManager{App: u.App, client: c,
-		key: n.root.Key("leases", "kube-system", "kube-controller-manager")}
+	manager := &controllerManager{App: u.App, client: c, key: n.root.Of(kube.ManagerLease)}
 	var done bulk.Outcome
 	restore := func(ctx context.Context) (err error) {
 		if err := n.makePlan(ctx); err != nil { // the deletion may have gone on
 			return bulk.NothingWritten(err)
 		}
 		if u.plan.NeedsPause() && !needsPause && !u.pause {
-			return bulk.NothingWritten(fmt.Errorf("the deletion has gone on. %s\n  %s",
-				stopControllers, paused))
+			return bulk.NothingWritten(fmt.Errorf("the deletion has gone on. %s", howToStop))
 		}
 		u.report()
 		u.plan.Writes.Again = n.line(" --yes")
 		if u.pause {
-			u.plan.Writes.Again = paused
+			u.plan.Writes.Again += " --pause-controllers"
 		}
 		done, err = u.plan.Apply(ctx)
 		return err
 	}
-	var err error
 	if u.pause {
 		err = manager.whilePaused(ctx, restore)
 	} else if !needsPause {
 		err = restore(ctx)
 	} else if err = manager.checkStopped(ctx); errors.Is(err, errManagerRuns) {
-		err = bulk.NothingWritten(fmt.Errorf("%w. %s\n  %s", err, stopControllers, paused))
+		err = bulk.NothingWritten(fmt.Errorf("%w. %s", err, howToStop))
 	} else if err == nil {
 		defer u.Say("Start kube-controller-manager again.")
 		err = restore(ctx)
@@ -129,6 +123,27 @@ const stopControllers = "Kubernetes deletes restored objects again while its con
 	"minute, and up to 5 minutes more if it has exited in the last 10 minutes: its kubelet doubles\n" +
 	"the delay each time. So name all namespaces in one command:"
 
+const stopControllersOfK3s = "Kubernetes deletes restored objects again while its controllers run.\n" +
+	"In k3s, a pause would end the API server and etcd, too. So restart each server with\n" +
+	"--disable-controller-manager, run this, and restart the servers without that flag:"
+
+// adviceForPause says how to stop the controllers. It fails if the user's way would do harm.
+func (n *objectUndo) adviceForPause(ctx context.Context) (string, error) {
+	isK3s, err := planner.PauseEndsStore(ctx, n.client, n.root)
+	if !isK3s && (n.named == nil || !n.named.OnK3s) {
+		return stopControllers + "\n  " + n.line(" --yes --pause-controllers"), err
+	}
+
+	advice := stopControllersOfK3s + "\n  " + n.line(" --yes")
+	switch {
+	case !n.pause:
+		return advice, nil
+	case !n.plan.NeedsPause():
+		advice = "This undo needs no pause: " + n.line(" --yes")
+	}
+	return "", errors.New("--pause-controllers does not work with k3s. " + advice)
+}
+
 // line returns the command with further flags.
 func (n *objectUndo) line(flags string) string {
 	var keys []kube.Key
@@ -136,6 +151,10 @@ func (n *objectUndo) line(flags string) string {
 	for _, t := range n.targets {
 		keys = append(keys, t.key)
 		moments += fmt.Sprint(" --at rev:", t.Revision)
+	}
+	first := n.targets[0].Revision
+	if !slices.ContainsFunc(n.targets, func(t *target) bool { return t.Revision != first }) {
+		moments = fmt.Sprint(" --at rev:", first)
 	}
 	return n.lineFor(keys, moments+n.flags+flags)
 }
@@ -215,21 +234,22 @@ func (n *objectUndo) readOld(ctx context.Context) error {
 		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.At.Time.Compare(b.At.Time))
 	}
 	// A shared owner is whole at the earlier moment.
-	for _, t := range slices.SortedStableFunc(slices.Values(n.targets), byMoment) {
-		if err := n.collect(ctx, t); err != nil {
+	for rest := slices.SortedStableFunc(slices.Values(n.targets), byMoment); len(rest) > 0; {
+		same := 1
+		for same < len(rest) && rest[same].At == rest[0].At {
+			same++
+		}
+		if err := n.collect(ctx, rest[:same]); err != nil {
 			return err
 		}
+		rest = rest[same:]
 	}
 	oldest := slices.MinFunc(n.targets, byMoment)
 	n.At, n.Revision = oldest.At, oldest.Revision
+	n.momentOf = func(k kube.Key) int64 { return n.targetOf(k).Revision }
 	lastFolder := ""
-	err := n.old.Each(func(w bulk.Write) error {
+	err := n.objects.Old.Each(func(w bulk.Write) error {
 		k := n.root.Parse(w.Key)
-		if k.Folder == "pods" || k.Folder == "endpointslices" { // containers and addresses are gone
-			if o := kube.Decode([]byte(w.Value)); o.Controlled() {
-				n.remade[o.UID] = true
-			}
-		}
 		folder := strings.TrimSuffix(w.Key, k.Name)
 		if folder == lastFolder {
 			n.folders[len(n.folders)-1] = past.Selection{Prefix: folder}
@@ -239,16 +259,7 @@ func (n *objectUndo) readOld(ctx context.Context) error {
 		lastFolder = folder
 		return nil
 	})
-	for known := 0; err == nil && known < len(n.remade); { // one level of owners in each round
-		known = len(n.remade)
-		err = n.old.Each(func(w bulk.Write) error {
-			if o := kube.Decode([]byte(w.Value)); n.isRemade(o) {
-				n.remade[o.UID] = true
-			}
-			return nil
-		})
-	}
-	return err
+	return cmp.Or(err, n.objects.FindRemade(n.root))
 }
 
 // present returns the objects that the folders of the old ones have now.
@@ -274,7 +285,9 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	}
 	n.kinds, n.leftOut = map[string]kindCount{}, map[string]int64{}
 	r := n.plan.ReviewOf(ctx, n.root)
-	if err := bulk.JoinKeys(n.old.Keys(), n.present(ctx), func(then, now *client.KeyValue) error {
+	r.ReusePast(n.review)
+	n.review = r
+	if err := bulk.JoinKeys(n.objects.Old.Keys(), n.present(ctx), func(then, now *client.KeyValue) error {
 		if then == nil || now != nil && bytes.Equal(then.Value, now.Value) {
 			return nil
 		}
@@ -282,15 +295,7 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	}); err != nil {
 		return err
 	}
-	for _, t := range n.targets {
-		for _, k := range t.hidden {
-			if !r.After(k).Exists() {
-				r.Note(k, []checks.Finding{{Verdict: checks.Skip, Text: checks.Subject +
-					": deleted since, but encrypted, so the owner is not known. If it belongs to these objects: " +
-					n.lineForOther(k, t.Revision, " --exact")}})
-			}
-		}
-	}
+	n.noteHidden(r)
 	n.plan.Whole, n.revived = true, nil
 	n.shown.Close()
 	n.shown = bulk.Spool{Order: bulk.ByKey}
@@ -309,7 +314,7 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 			count.reset++
 		}
 		n.kinds[k.Resource()] = count
-		if n.above[k] || n.emptied[k] {
+		if n.objects.Above[k] || n.objects.Emptied[k] {
 			r.Note(k, []checks.Finding{{Text: checks.Subject + " comes back, too, but not the other " +
 				"objects that were deleted with it. For those: " +
 				n.lineForOther(k, n.Revision, " --cascade")}})
@@ -319,15 +324,32 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	return cmp.Or(err, spoolErr)
 }
 
+// noteHidden names the encrypted objects that may belong to the targets, in one line.
+func (n *objectUndo) noteHidden(r *planner.Review) {
+	text, seen := "", map[kube.Key]bool{}
+	for _, t := range n.targets {
+		for _, k := range t.hidden {
+			if seen[k] || r.After(k).Exists() {
+				continue
+			}
+			seen[k] = true
+			text = cmp.Or(text, checks.Subject+": deleted since, but encrypted, so the "+
+				"owner is not known. If one belongs to these objects, name it, as in: "+
+				n.lineForOther(k, t.Revision, " --exact"))
+			r.Note(k, []checks.Finding{{Verdict: checks.Skip, Text: text}})
+		}
+	}
+}
+
 // compareObject decides what happens to an object that is not as it was.
 func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue) error {
 	k := n.root.Parse(string(then.Key))
 	was, is := kube.Decode(then.Value), kube.Decode(now.GetValue())
 	overwritten := n.named.resets(k, then.Value, now.GetValue())
-	if n.named != nil && intent.SameContent(then.Value, now.GetValue()) {
+	if intent.SameContent(then.Value, now.GetValue()) {
 		return nil // the present status is the better one
 	}
-	if k.Folder == "events" || n.isRemade(was) && !overwritten {
+	if k.Folder == "events" || (n.objects.IsRemade(was) && !overwritten) {
 		if n.leftOut[k.Resource()]++; k.Folder == kube.Claims {
 			r.Note(k, []checks.Finding{{Text: checks.Subject + " belongs to a Pod that is left out. " +
 				"The new Pod gets an empty volume"}})
@@ -341,7 +363,7 @@ func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue
 	}
 	switch {
 	case now == nil || is.Deleting && !was.Deleting || overwritten:
-	case n.above[k] && is.UID == was.UID:
+	case n.objects.Above[k] && is.UID == was.UID:
 		return nil // it was not deleted, and the user has not asked for it
 	case n.resetChanged:
 	case k.IsNamespace() && is.Kind == "":
@@ -358,11 +380,5 @@ func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue
 	}
 	w := bulk.Restoring(then)
 	w.Seen = now.GetModRevision()
-	return r.Add(w)
-}
-
-// isRemade is also true of an object that the garbage collector deletes without such objects.
-func (n *objectUndo) isRemade(o kube.Object) bool {
-	stays := func(owner kube.Owner) bool { return !n.remade[owner.UID] }
-	return len(o.Owners) > 0 && (n.remade[o.UID] || !slices.ContainsFunc(o.Owners, stays))
+	return r.Add(w, now)
 }

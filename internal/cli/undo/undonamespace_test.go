@@ -52,7 +52,7 @@ func loseShop(m *clitest.Member) map[string]string {
 	m.Put(0, "/registry/secrets/other/live", "k8s:enc:0")
 	store(m, "pods/shop/alone", "Pod", "", "")
 	store(m, "services/specs/shop/web", "Service", "", `"ports":[{"nodePort":30001}]`)
-	store(m, "services/specs/shop2/rival", "Service", "", `"ports":[{"nodePort":30001}]`)
+	store(m, "services/specs/shop2/rival", "Service", "", `"ports":[{"nodePort":30002}]`)
 	store(m, "persistentvolumeclaims/shop/data", "PersistentVolumeClaim", "", `"volumeName":"v"`)
 	m.Put(0, "/registry/secrets/shop/held", "k8s:enc:1")
 	want := m.All()
@@ -89,8 +89,8 @@ BRING BACK  RESET  KIND
 6 objects from rev:15.
 Left out, because Kubernetes makes new ones: 1 configmaps, 1 events, 1 pods, 1 resourceclaims.
 Nothing was written.`)
-	require.Regexp(t, "(?s)30001 of services/web is taken by "+
-		"services/rival.*volume v of persistentvolumeclaims/data is gone", stderr)
+	require.Regexp(t, "(?s)reserves the node ports again"+
+		".*volume v of persistentvolumeclaims/data is gone", stderr)
 	for line, text := range map[string]string{
 		adviceIn(stdout):          "has no Lease",
 		undoShop + "2":            "found no start of a deletion",

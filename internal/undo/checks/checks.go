@@ -12,6 +12,8 @@ import (
 type Value struct {
 	kube.Object
 	Form kube.Form // empty if the key is missing
+	// Held outlasts the body, for a Cluster that keeps only the metadata.
+	Held []kube.Allocation
 }
 
 // Read decodes a value. nil stands for a missing key.
@@ -19,7 +21,7 @@ func Read(value []byte) Value {
 	if value == nil {
 		return Value{}
 	}
-	return Value{kube.Decode(value), kube.FormOf(value)}
+	return Value{Object: kube.Decode(value), Form: kube.FormOf(value)}
 }
 
 // Exists reports whether there is a key.
@@ -57,8 +59,15 @@ type Cluster interface {
 	Dependents(uid string) []kube.Key
 	// Finished reports whether the history has the end of a Job or a Pod.
 	Finished(k kube.Key, uid string) bool
-	// Reserver returns another live Service that has an address or a port of Reserved.
-	Reserver(what string, except kube.Key) (kube.Key, bool)
+	// Rival returns another object of the same kind that has an allocation after the undo.
+	Rival(of kube.Key, a kube.Allocation) (kube.Key, bool)
+	// All returns the live and the planned objects of a folder.
+	All(folder string) []kube.Key
+	// Foreign reports whether the old objects seem to be those of another cluster.
+	Foreign() bool
+	// Command returns `cairn kube VERB` for objects of the same source. It names the moment of the
+	// first one, or else lets the command find the moments.
+	Command(verb string, withMoment bool, objects ...kube.Key) string
 }
 
 // Verdict says what happens to a change.
@@ -105,18 +114,24 @@ var table = []struct {
 	{kube.Claims, resetsHidden},
 	{kube.Volumes, keepsVolume},
 	{"leases", keepsHolder},
+	{"", keepsClusterState},
+	{"", keepsStatus},
 	// Will it be collected again?
 	{"", wasDeleting},
 	{"", hasNamespace},
 	{"", hasOwner},
-	// What will it start, and what does it lack?
+	// Does it still have what the cluster had given to it?
+	{"", keepsAllocations},
+	{kube.Services, reservesNodePorts},
+	{kube.Claims, findsVolume},
+	{"", hasClaims},
+	// What will it start?
 	{"jobs", startsJob},
 	{"cronjobs", startsCronJob},
 	{"pods", startsPod},
 	{"rolebindings", grantsAccess},
 	{"clusterrolebindings", grantsAccess},
-	{kube.Claims, findsVolume},
-	{kube.Services, findsAddresses},
+	{"", revivesRelease},
 }
 
 // Judge returns the finding that leaves a change out, or else all findings.
@@ -151,5 +166,6 @@ func JudgeAlone(c Change) []Finding {
 	if found != nil && found[0].Verdict != Write {
 		return found
 	}
+	found = append(found, keepsStatus(c, nil)...)
 	return append(found, find(Write, "cairn cannot check ", Subject, ", because ", why)...)
 }

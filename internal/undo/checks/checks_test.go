@@ -29,6 +29,10 @@ func (facts) Restarted() bool                { return true }
 func (facts) Dependents(string) []kube.Key   { return nil }
 func (facts) Finished(kube.Key, string) bool { return false }
 
+func (facts) Foreign() bool { return false }
+
+func (facts) Rival(kube.Key, kube.Allocation) (kube.Key, bool) { return kube.Key{}, false }
+
 func (f facts) Uses(folder string, form kube.Form) bool {
 	for k := range f.objects {
 		if k.Folder == folder && (form == "" || f.Live(k).Form == form) {
@@ -106,6 +110,10 @@ func TestVerdicts(t *testing.T) {
 		{"things/a", object("T", `"apiVersion":"a.b/v1alpha4"`), "", Write, ""},
 		{"things/a", object("T", `"apiVersion":"a.b/v1alpha3"`), "", Refuse, "no longer serves"},
 		{"x.io/as/n/a", secret, "", Write, ""},
+		{"x.io/as/n/live", object("A", `"apiVersion":"x.io/v2"`),
+			object("A", `"apiVersion":"x.io/v3"`), Write, "shows its old status"},
+		{"ranges/serviceips", object("R", `"data":""`), object("R", `"data":"AQ=="`),
+			Skip, "maintains"},
 		{"x.io/as/a", secret, "", Refuse, "scope"},
 		{"x.io/bs/a", object("B", `"spec":{}`), "", Refuse, "bs.x.io is gone"},
 		{kube.Definitions + "/as.x.io", crd("Namespaced", "v1"), crd("Namespaced", "v2"),
@@ -155,7 +163,7 @@ func TestEncryptedValuesAreNotAssumedToBeHarmless(t *testing.T) {
 		"statefulsets": Refuse, kube.Claims: Refuse, "validatingwebhookconfigurations": Write,
 	} {
 		found := Judge(Change{kube.Key{Folder: folder}, value(secret), value(secret), true}, in)
-		require.Len(t, found, 1)
+		require.Len(t, found, map[Verdict]int{Refuse: 1, Write: 2}[want])
 		require.Equal(t, want, found[0].Verdict, folder)
 		require.Contains(t, found[0].Text, "is encrypted")
 	}

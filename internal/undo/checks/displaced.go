@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -169,4 +170,31 @@ func keepsHolder(c Change, _ Cluster) []Finding {
 	}
 	return find(Skip, Subject, ": another program holds it now, so the change could make two ",
 		"leaders. If you need the change, use kubectl")
+}
+
+// keepsClusterState covers what only the API server writes. An old bitmap would free addresses and
+// ports that are in use. With a foreign identity, the next undo would trust the foreign source.
+func keepsClusterState(c Change, in Cluster) []Finding {
+	switch {
+	case !c.Live.Exists():
+	case c.Key.Folder == kube.NodePortMap.Folder,
+		c.Key == kube.SystemNamespace && c.Old.Exists() && in.Foreign():
+		return find(Skip, Subject, ": the API server maintains it for the present cluster")
+	}
+	return nil
+}
+
+// keepsStatus says what follows where intent.Reset cannot edit the bytes.
+func keepsStatus(c Change, _ Cluster) []Finding {
+	switch {
+	case !c.Old.Exists() || !c.Live.Exists() || c.displaces():
+	case c.Key.Folder == "secrets" || c.Key.Folder == "configmaps": // they have no status
+	case c.Old.hidden():
+		return find(Write, Subject, " is encrypted, so its status and its generation go back, ",
+			"too, and its controller may not act. To make it act, change the spec with kubectl")
+	case !intent.CanKeepStatus(c.Old.Object, c.Live.Object):
+		return find(Write, Subject, " shows its old status until its controller writes a new one: ",
+			"the live one has a version or an encoding that cairn cannot copy")
+	}
+	return nil
 }

@@ -3,6 +3,7 @@ package checks
 import (
 	"slices"
 
+	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -48,6 +49,12 @@ func hasRun(c Change, in Cluster) []Finding {
 	return nil
 }
 
+// goesOn reports whether a Job or a CronJob is active, and keeps its status.
+func (c Change) goesOn() bool {
+	return c.Live.Stays() && !c.displaces() && !c.Live.Suspended() &&
+		intent.CanKeepStatus(c.Old.Object, c.Live.Object)
+}
+
 func startsJob(c Change, in Cluster) []Finding {
 	job := c.Old
 	mayEnd := Finding{MayEnd: job.Expires() || job.Controlled()} // a CronJob keeps only a few
@@ -58,7 +65,7 @@ func startsJob(c Change, in Cluster) []Finding {
 	case !job.Exists() || job.Finished():
 		return []Finding{mayEnd}
 	}
-	if found := hasRun(c, in); found != nil || job.Suspended() {
+	if found := hasRun(c, in); found != nil || job.Suspended() || c.goesOn() {
 		return found
 	}
 	return append(find(Write, Subject, " will start again: the history shows no end. To prevent ",
@@ -66,7 +73,7 @@ func startsJob(c Change, in Cluster) []Finding {
 }
 
 func startsCronJob(c Change, _ Cluster) []Finding {
-	if !c.Old.Exists() || c.Old.Suspended() {
+	if !c.Old.Exists() || c.Old.Suspended() || c.goesOn() {
 		return nil
 	}
 	return find(Write, Subject, " may start a Job at once, for a time that has passed since that moment")
@@ -82,7 +89,7 @@ func startsPod(c Change, in Cluster) []Finding {
 	switch {
 	case pod.hidden():
 		return find(Write, Subject, " may run again. The value is encrypted, so cairn cannot tell")
-	case pod.Node() != "" && !in.After(kube.Key{Folder: "minions", Name: pod.Node()}).Exists():
+	case pod.Node() != "" && !in.After(kube.Key{Folder: kube.Nodes, Name: pod.Node()}).Exists():
 		return find(Refuse, Subject, ": the node ", pod.Node(), " is gone, so Kubernetes would ",
 			"delete the Pod. Create it again with kubectl")
 	case policy == "Never" && pod.Node() != "":
@@ -120,6 +127,9 @@ func findsVolume(c Change, in Cluster) []Finding {
 	uid, retained := volume.Claim()
 	taken := uid != "" && uid != c.Old.UID
 	switch {
+	case lostRetained(key, in):
+		return find(Refuse, Subject, ": its volume ", key.Name, " was deleted, too, but has kept ",
+			"its data. Bring back both: ", in.Command("undo", in.Before(key).Stays(), c.Key, key))
 	case !volume.Exists():
 		trouble = "is gone. The claim will be Lost: restore the data from a backup of the volume"
 	case volume.hidden():
@@ -138,31 +148,18 @@ func findsVolume(c Change, in Cluster) []Finding {
 	return find(Write, "the volume ", key.Name, " of ", Subject, " ", trouble)
 }
 
-// Reserved returns the addresses and node ports of a Service.
-func Reserved(service kube.Object) (all []string) {
-	for _, address := range service.Addresses() {
-		all = append(all, "address "+address)
+// revivesRelease covers the record of a Helm release. Helm cannot upgrade one that has its mark.
+func revivesRelease(c Change, _ Cluster) []Finding {
+	release, isRecord := kube.RecordOf(c.Key)
+	switch {
+	case !isRecord:
+	case c.Old.ReleaseStatus() == "uninstalling":
+		return find(Refuse, Subject, ": Helm had begun to uninstall the release, and could not ",
+			"upgrade it. Name an earlier moment, which `cairn kube history -n ", release.Namespace,
+			"` finds")
+	case c.Old.hidden():
+		return find(Write, Subject, ": the record is encrypted. If `helm status` does not show ",
+			"the release as deployed afterwards, run `helm rollback`")
 	}
-	for _, port := range service.NodePorts() {
-		all = append(all, "node port "+port)
-	}
-	return all
-}
-
-func findsAddresses(c Change, in Cluster) (all []Finding) {
-	if c.Old.hidden() {
-		return find(Write, "the addresses and ports of ", Subject, " are encrypted. Check them yourself")
-	}
-	for _, what := range Reserved(c.Old.Object) {
-		if other, taken := in.Reserver(what, c.Key); taken {
-			all = append(all, find(Write, "the ", what, " of ", Subject, " is taken by ",
-				other.String(), " in namespace ", other.Namespace,
-				". Change one of these Services")...)
-		}
-	}
-	if !c.Live.Exists() && c.Old.NodePorts() != nil {
-		all = append(all, find(Write, "the API server reserves the node ports again within 3 ",
-			"minutes. Until then, create no Service with a node port")...)
-	}
-	return all
+	return nil
 }

@@ -19,6 +19,11 @@ func readableForm(c Change, in Cluster) []Finding {
 	case c.Old.hidden() && !form.Encrypted():
 		return find(Refuse, Subject, ": the value is damaged, or has an encoding that cairn does ",
 			"not know. Create the object again with kubectl")
+	case form.Encrypted() && in.Uses(kube.Namespaces, "") && in.Foreign():
+		return find(Refuse, Subject, ": the value is encrypted, and seems to be from another ",
+			"cluster, whose key can have the same name and another secret. Create the object with ",
+			"kubectl. Only if this API server has the very same key, copy the value with ",
+			"`cairn dump` and `cairn load`, which check nothing")
 	case !c.Old.Exists() || form == c.Live.Form || in.Uses(folder, form):
 		return nil
 	case form.Encrypted() && !in.Uses(folder, "") && !in.Uses(kube.Namespaces, ""):

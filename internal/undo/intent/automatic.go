@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -44,8 +45,8 @@ func decode(value []byte) manifest.Object {
 	return fields
 }
 
-// isOwn reports whether Kubernetes creates, changes and deletes an object by itself.
-func isOwn(k kube.Key, o kube.Object, value []byte) bool {
+// IsOwn reports whether Kubernetes creates, changes and deletes an object by itself.
+func IsOwn(k kube.Key, o kube.Object, value []byte) bool {
 	switch k.Folder {
 	case kube.APIServices:
 		labels := decode(value).Map("metadata", "labels")
@@ -68,6 +69,7 @@ type writer struct {
 	manager     string
 	subresource string
 	time        string
+	size        int // of its list of fields
 }
 
 func writersOf(o manifest.Object) (all []writer) {
@@ -78,12 +80,19 @@ func writersOf(o manifest.Object) (all []writer) {
 		w.manager, _ = fields["manager"].(string)
 		w.subresource, _ = fields["subresource"].(string)
 		w.time, _ = fields["time"].(string)
+		w.size = len(manifest.Object{"": fields["fieldsV1"]}.JSON())
 		all = append(all, w)
 	}
 	return all
 }
 
 func (w writer) isOwn() bool { return slices.Contains(ownManagers, w.manager) }
+
+// addsNothingTo also looks at the fields, because a second write may have the same time.
+func (w writer) addsNothingTo(old writer) bool {
+	w.size = max(w.size, old.size)
+	return w == old
+}
 
 func allOwn(writers []writer) bool {
 	foreign := func(w writer) bool { return !w.isOwn() }
@@ -150,7 +159,7 @@ func isOwnWrite(k kube.Key, before, after []byte) bool {
 		return w.isOwn() && w.subresource == "scale"
 	})
 	newWriters := slices.DeleteFunc(writers, func(w writer) bool {
-		return w.subresource == "status" || slices.Contains(oldWriters, w)
+		return w.subresource == "status" || slices.ContainsFunc(oldWriters, w.addsNothingTo)
 	})
 	if allOwn(newWriters) {
 		return true
@@ -159,12 +168,36 @@ func isOwnWrite(k kube.Key, before, after []byte) bool {
 	for _, o := range []manifest.Object{old, now} {
 		delete(o.Map("metadata"), "finalizers")
 		delete(o.Map("metadata"), "ownerReferences")
-		if k.Folder == "pods" {
-			delete(o.Map("spec"), "nodeName")
-		}
+		dropAssigned(o)
 		if autoscaled {
 			delete(o.Map("spec"), "replicas")
 		}
 	}
 	return reflect.DeepEqual(dropStatus(old), dropStatus(now))
 }
+
+// dropAssigned removes what controllers keep up to date outside of the status.
+func dropAssigned(o manifest.Object) {
+	if o["aggregationRule"] != nil {
+		delete(o, "rules")
+	}
+	kind, _ := o["kind"].(string)
+	spec := o.Map("spec")
+	if o["apiVersion"] != "v1" || spec == nil {
+		return
+	}
+
+	for _, name := range kube.AssignedFields(kind) {
+		delete(spec, name)
+	}
+	taints, _ := spec["taints"].([]any)
+	spec["taints"] = slices.DeleteFunc(append([]any{}, taints...), func(taint any) bool {
+		fields, _ := taint.(map[string]any)
+		key, _ := fields["key"].(string)
+		return ownTaint.MatchString(key)
+	})
+}
+
+// ownTaint matches the taints that mirror the state of a Node.
+var ownTaint = regexp.MustCompile(`^node\.(cloudprovider\.)?kubernetes\.io/` +
+	`(not-ready|unreachable|unschedulable|network-unavailable|.*-pressure|uninitialized|shutdown)$`)

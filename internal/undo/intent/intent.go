@@ -62,6 +62,21 @@ type Verdict struct {
 	Deletion Deletion
 	// Begins is set if the object was not being deleted before.
 	Begins bool
+	Helm   HelmRole
+}
+
+// HelmRole is what an object is to Helm.
+type HelmRole struct {
+	Release    kube.Release // that has installed it, or whose record it is
+	IsRecord   bool
+	Uninstalls bool // it is a record or a hook that only an uninstall writes
+}
+
+func helmRoleOf(k kube.Key, o kube.Object) HelmRole {
+	if release, isRecord := kube.RecordOf(k); isRecord {
+		return HelmRole{release, true, strings.HasPrefix(o.ReleaseStatus(), "uninstall")}
+	}
+	return HelmRole{Release: o.Release(), Uninstalls: o.IsUninstallHook()}
 }
 
 // Change is one change of one key. A value is nil if it is missing or not known.
@@ -99,7 +114,7 @@ func (t *Tracker) Add(c Change) Verdict {
 	}
 	t.root = root
 	k, o := root.Parse(c.Key), kube.Decode(value)
-	v := Verdict{Root: root, Kind: o.Kind, Automatic: isOwn(k, o, value)}
+	v := Verdict{Root: root, Kind: o.Kind, Automatic: IsOwn(k, o, value), Helm: helmRoleOf(k, o)}
 	// An encrypted value hides its mark.
 	hiddenMark := o.Kind == "" && t.marked[root.Key(kube.Namespaces, k.Namespace)].Began > 0
 	if !c.Deleted && !o.Deleting && !hiddenMark {

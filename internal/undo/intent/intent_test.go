@@ -76,8 +76,10 @@ func TestWhoHasChangedAnObject(t *testing.T) {
 		"autoscaler":  {managedBy(byAutoscaler), managedBy(byAutoscaler), two, true},
 		"user":        {managedBy(byAutoscaler), managedBy(byUser), two, false},
 		"same second": {managedBy(both), managedBy(both), two, false},
-		"undo":        {"", managedBy(`{"manager":"k3s","subresource":"status"}`), two, false},
-		"label":       {"", `,"labels":{"a":"b"}`, one, false},
+		"new field": {managedBy(byController),
+			managedBy(`{"fieldsV1":{"f:spec":{}},` + byController[1:]), two, true},
+		"undo":  {"", managedBy(`{"manager":"k3s","subresource":"status"}`), two, false},
+		"label": {"", `,"labels":{"a":"b"}`, one, false},
 	} {
 		for _, folder := range []string{"deployments", "example.com/apps"} {
 			tracker := Tracker{root: kube.DefaultRoot}

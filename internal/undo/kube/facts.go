@@ -3,16 +3,19 @@ package kube
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 // The folders of the kinds that an undo treats in a special way.
 const (
-	Namespaces  = "namespaces"
-	Claims      = "persistentvolumeclaims"
-	Volumes     = "persistentvolumes"
-	Services    = "services/specs"
-	Definitions = "apiextensions.k8s.io/customresourcedefinitions"
-	APIServices = "apiregistration.k8s.io/apiservices"
+	Namespaces    = "namespaces"
+	Claims        = "persistentvolumeclaims"
+	Volumes       = "persistentvolumes"
+	Nodes         = "minions"
+	ServiceRanges = "servicecidrs"
+	Services      = "services/specs"
+	Definitions   = "apiextensions.k8s.io/customresourcedefinitions"
+	APIServices   = "apiregistration.k8s.io/apiservices"
 )
 
 // Definition returns the key of the CRD of a custom resource.
@@ -86,6 +89,12 @@ func (o Object) ClaimKey() Key {
 	return Key{Claims, ref.get(field{2, "namespace"}).text(), ref.get(field{3, "name"}).text()}
 }
 
+// Released reports whether a PersistentVolume has lost its claim.
+func (o Object) Released() bool {
+	phase := o.body.get(status).get(field{1, "phase"}).text()
+	return phase == "Released" || phase == "Failed"
+}
+
 // Finished reports whether a Job or a Pod has succeeded or failed for good.
 func (o Object) Finished() bool {
 	s := o.body.get(status)
@@ -128,4 +137,21 @@ func (o Object) Replicas() uint64 { return o.body.get(spec).get(field{1, "replic
 func (o Object) DeletesScaledClaims() bool {
 	policy := o.body.get(spec).get(field{10, "persistentVolumeClaimRetentionPolicy"})
 	return policy.get(field{2, "whenScaled"}).text() == "Delete"
+}
+
+// ManagerLease is the Lease with which kube-controller-manager is elected.
+var ManagerLease = Key{"leases", "kube-system", "kube-controller-manager"}
+
+// SystemNamespace cannot be deleted, so its UID identifies a cluster.
+var SystemNamespace = Key{Folder: Namespaces, Name: "kube-system"}
+
+// Renewed returns the time of the last renewal of a Lease, or the zero time.
+func (o Object) Renewed() (at time.Time) {
+	stamp := o.body.get(spec).get(field{4, "renewTime"})
+	if stamp.isJSON {
+		at, _ = time.Parse(time.RFC3339, stamp.text())
+	} else if len(stamp.data) > 0 {
+		at = time.Unix(int64(stamp.get(field{number: 1}).number()), 0)
+	}
+	return at.UTC()
 }

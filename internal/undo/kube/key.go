@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"regexp"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // Root is the --etcd-prefix of an API server, with a slash at its end.
@@ -123,3 +125,24 @@ var label = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
 // ValidNamespace reports whether a namespace can have a name.
 func ValidNamespace(name string) bool { return label.MatchString(name) }
+
+// Arguments names objects on a command line. They share their namespace, if they have one.
+func Arguments(objects ...Key) string {
+	var names []string
+	namespace := ""
+	for _, k := range objects {
+		names = append(names, words.ShellWord(k.String()))
+		if k.Namespace != "" {
+			namespace = " -n " + words.ShellWord(k.Namespace)
+		}
+	}
+	return strings.Join(names, " ") + namespace
+}
+
+// Flag returns what `cairn kube` needs to choose a root. It would prefer the usual one.
+func (r Root) Flag() string {
+	if r == DefaultRoot {
+		return ""
+	}
+	return " --etcd-prefix " + words.ShellWord(string(r))
+}

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -40,8 +41,8 @@ func TestValuesOfAnAPIServer(t *testing.T) {
 	service := Decode(stored(t, "service"))
 	require.Equal(t, []any{"Service", "shop-terminating", "web", false},
 		[]any{service.Kind, service.Namespace, service.Name, service.Deleting})
-	require.Equal(t, []string{"10.0.0.11", "30011"},
-		append(service.Addresses(), service.NodePorts()...))
+	require.Equal(t, "[address 10.0.0.11 address 10.0.0.11 node port 30011]",
+		fmt.Sprint(service.Allocations(Services)))
 
 	claim, volume := Decode(stored(t, "claim")), Decode(stored(t, "volume"))
 	uid, retained := volume.Claim()
@@ -73,7 +74,7 @@ func FuzzDecode(f *testing.F) {
 		held := Decode(o.HeldBy("me", time.Unix(1, 2000)))
 		_, want := o.Holder()
 		holder, duration := held.Holder()
-		require.Equal(t, []any{"me", want, o.Metadata(), o.Addresses()},
-			[]any{holder, duration, held.Metadata(), held.Addresses()})
+		require.Equal(t, []any{"me", want, o.Metadata(), o.Volume()},
+			[]any{holder, duration, held.Metadata(), held.Volume()})
 	})
 }

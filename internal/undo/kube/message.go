@@ -89,15 +89,58 @@ func (n node) number() (x uint64) {
 	return x
 }
 
+// entry returns the text that a map has for a name.
+func (n node) entry(f field, name string) string {
+	if n.isJSON {
+		return n.get(f).get(member(name)).text()
+	}
+	for _, pair := range n.all(f) {
+		if pair.get(field{number: 1}).text() == name {
+			return pair.get(field{number: 2}).text()
+		}
+	}
+	return ""
+}
+
+// raw returns all bytes of a field, or nil. In protobuf, they include the tags.
+func (n node) raw(f field) (b []byte) {
+	if n.isJSON {
+		return n.members()[f.name]
+	}
+	eachField(n.data, func(number protowire.Number, _, whole []byte) {
+		if number == f.number {
+			b = append(b, whole...)
+		}
+	})
+	return b
+}
+
 // with returns a message in which a field has another text or message.
 func (n node) with(f field, value node) node {
+	if n.isJSON {
+		return n.withRaw(f, value.data)
+	}
+	tag := protowire.AppendTag(nil, f.number, protowire.BytesType)
+	return n.withRaw(f, protowire.AppendBytes(tag, value.data))
+}
+
+func (n node) withFieldOf(other node, f field) node { return n.withRaw(f, other.raw(f)) }
+
+// withRaw is the inverse of raw.
+func (n node) withRaw(f field, raw []byte) node {
+	if bytes.Equal(n.raw(f), raw) {
+		return n
+	}
 	var b []byte
 	if n.isJSON {
 		all := n.members()
 		if all == nil {
 			all = map[string]json.RawMessage{}
 		}
-		all[f.name] = value.data
+		all[f.name] = raw
+		if raw == nil {
+			delete(all, f.name)
+		}
 		b, _ = json.Marshal(all) // all parts are valid
 		return node{b, true}
 	}
@@ -106,6 +149,5 @@ func (n node) with(f field, value node) node {
 			b = append(b, whole...)
 		}
 	})
-	b = protowire.AppendTag(b, f.number, protowire.BytesType)
-	return node{data: protowire.AppendBytes(b, value.data)}
+	return node{data: append(b, raw...)}
 }

@@ -3,7 +3,6 @@ package kube
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
@@ -85,32 +84,6 @@ func (o Object) Controlled() bool {
 	return slices.ContainsFunc(o.Owners, func(w Owner) bool { return w.Controller })
 }
 
-// Addresses returns the cluster IPs of a Service.
-func (o Object) Addresses() (all []string) {
-	s := o.body.get(spec)
-	for _, n := range append(s.all(field{18, "clusterIPs"}), s.get(field{3, "clusterIP"})) {
-		if ip := n.text(); ip != "" && ip != "None" && !slices.Contains(all, ip) {
-			all = append(all, ip)
-		}
-	}
-	return all
-}
-
-// NodePorts returns those of a Service.
-func (o Object) NodePorts() (all []string) {
-	s := o.body.get(spec)
-	ports := []node{s.get(field{12, "healthCheckNodePort"})}
-	for _, n := range s.all(field{1, "ports"}) {
-		ports = append(ports, n.get(field{5, "nodePort"}))
-	}
-	for _, n := range ports {
-		if port := fmt.Sprint(n.number()); port != "0" && !slices.Contains(all, port) {
-			all = append(all, port)
-		}
-	}
-	return all
-}
-
 // Volume returns the name of the volume of a PersistentVolumeClaim.
 func (o Object) Volume() string { return o.body.get(spec).get(field{3, "volumeName"}).text() }
 
@@ -140,7 +113,12 @@ func (o Object) HeldBy(holder string, now time.Time) []byte {
 		stamp.data = now.UTC().AppendFormat(nil, `"2006-01-02T15:04:05.000000Z"`)
 	}
 	held := o.body.get(spec).with(leaseHolder, name).with(field{4, "renewTime"}, stamp)
-	body := o.body.with(spec, held)
+	return o.encode(o.body.with(spec, held))
+}
+
+// encode returns the value of the object with another body. CBOR becomes JSON, and nothing is
+// compressed: each API server reads that.
+func (o Object) encode(body node) []byte {
 	if body.isJSON {
 		return body.data
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -101,7 +102,7 @@ func TestTheTimelineBeginsWithWhatTheUserDid(t *testing.T) {
 		fields := map[string]any{"revisions": newest.Revisions}
 		preview := askUndoPage(t, m, "preview", fields)
 		if preview.Command != "" {
-			s.shell(preview.Command + " --yes --pause-controllers")
+			s.shell(strings.ReplaceAll(preview.Command+";", ";", " --yes --pause-controllers;"))
 			return
 		}
 		var keys [][]byte
@@ -118,4 +119,10 @@ kubectl create secret generic db -n shop
 kubectl delete namespace shop`)
 	undo("deletion")
 	require.Contains(t, s.shell("kubectl get namespace/shop secret/db -n shop"), "Active")
+
+	helm := trial{name: "wiki", setup: installWiki + "; helm uninstall wiki"}
+	s.setUp(helm)
+	undo("deletion")
+	_, err := s.runIn(helm, wikiWorks)
+	require.NoError(t, err)
 }

@@ -64,7 +64,7 @@ func TestKubernetesWorksAfterEachUndo(t *testing.T) {
 	s.RestartServer()
 }
 
-// runForeignCluster saves the snapshot of a cluster whose key has the same name, and another secret.
+// runForeignCluster saves a snapshot of a cluster whose key has the same name and another secret.
 // That cluster stores CBOR, so the operator has a second trial there.
 func runForeignCluster(t *testing.T, snapshot string) error {
 	s := startSite(t, []string{startEtcd(t)}, "--service-cluster-ip-range=10.9.0.0/24",
@@ -115,7 +115,7 @@ func (s *site) play(one trial, source string) error {
 }
 
 var (
-	refusalStep = regexp.MustCompile(`Left out: .*: (cairn .*)`)
+	refusalStep = regexp.MustCompile(`Left out: [^:]*: its? .*: (cairn .*)`)
 	printedStep = regexp.MustCompile(`cairn (kube )?undo .*`)
 )
 

@@ -91,6 +91,7 @@ func (s *site) followObjectsGuide() {
 	s.compact()
 	s.shell(`kubectl -n shop delete deploy/web
 kubectl -n shop patch cm/settings -p '{"data": {"pool": "100"}}'`)
+	s.awaitRenewals() // they tell the time
 	out := ""
 	for _, b := range blocks {
 		if b.Language == "sh" {

@@ -3,10 +3,8 @@
 package kubernetes
 
 import (
-	"fmt"
 	"os"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -41,12 +39,8 @@ func TestAHelmReleaseComesBack(t *testing.T) {
 	want := s.shell(uids)
 	s.shell(helm + "uninstall blog -n blog")
 
-	changes := regexp.MustCompile(`rev:(\d+) +changed secrets/sh.helm`).
-		FindAllStringSubmatch(s.shell("cairn kube history secrets -n blog"), -1)
-	require.NotEmpty(t, changes)
-	mark, err := strconv.Atoi(changes[len(changes)-1][1])
-	require.NoError(t, err)
-	s.followSection(helmSection, "rev:511", fmt.Sprint("rev:", mark-1), "helm ", helm)
+	moment := regexp.MustCompile(`--at rev:\d+`).FindString(s.shell("cairn kube history -n blog"))
+	s.followSection(helmSection, "--at rev:511", moment, "helm ", helm)
 
 	require.Equal(t, want, s.shell(uids))
 	s.shell(upgrade)

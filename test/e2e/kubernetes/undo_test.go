@@ -165,13 +165,13 @@ var runs = []struct {
 	{"shop-taken", false, func(s *site, ns string, number int) {
 		s.shell("kubectl delete persistentvolume " + ns)
 		s.create(in("default", "services"), "rival", "", fmt.Sprintf(service, number))
-		out := s.followGuide(ns)
+		out := s.shell("! cairn undo --yes --pause-controllers --namespace " + ns)
 		for _, what := range []string{"address 10.0.0.", "node port 300"} {
-			require.Contains(s.t, out,
-				fmt.Sprint(what, number, " of services/web is taken by services/rival"))
+			require.Contains(s.t, out, fmt.Sprint(what, number, " is taken by services/rival"))
 		}
-		require.Contains(s.t, out, "of persistentvolumeclaims/data is gone")
-		s.AwaitText(in(ns, "persistentvolumeclaims"), `"Lost"`)
+		s.shell(refusalStep.FindStringSubmatch(out)[1] + " --yes") // the claim with its volume
+		s.AwaitText(in(ns, "persistentvolumeclaims"), `"Bound"`)
+		s.shell("kubectl delete service rival; cairn kube undo svc/web --yes -n " + ns)
 	}},
 	{"shop-restarted", false, func(s *site, ns string, _ int) {
 		for _, m := range s.members.Members {

@@ -71,3 +71,9 @@ func schemaOf(apiVersion, kind string) messageSchema {
 	}
 	return schemas()["meta.v1."+kind]
 }
+
+// HasStatus reports whether field 3 of a kind in protobuf is its status, and whether that is known.
+func HasStatus(apiVersion, kind string) (has, known bool) {
+	schema := schemaOf(apiVersion, kind)
+	return schema[3].name == "status", schema != nil
+}
