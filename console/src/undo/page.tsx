@@ -41,6 +41,9 @@ function chosenTarget(): Target | undefined {
 /** Kubernetes may finish a deletion long after the user has asked for it. */
 const endOf = (run: Run) => (run.object ? run.first : run.last);
 
+/** One key that is written again and again is the work of a program. */
+const isRoutine = (run: Run) => run.keys === 1 && (run.repeats ?? 0) > 1;
+
 function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const { id, rev } = route.value.params;
   const [depth, setDepth] = useState(0);
@@ -49,7 +52,9 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const timeline = useLoad((signal) => timelineOf(prefix, depth, signal), [depth, round]);
   const target = chosenTarget();
   // New keys are rarely the mistake, and their undo would delete them.
-  const last = timeline.data?.runs.filter((r) => r.kind !== "creation").sort((a, b) => endOf(b) - endOf(a))[0];
+  const losses = timeline.data?.runs.filter((r) => r.kind !== "creation").sort((a, b) => endOf(b) - endOf(a));
+  const last = losses?.find((r) => !isRoutine(r)) ?? losses?.[0];
+  const keysPrefix = timeline.data?.prefix ?? prefix;
   useEffect(() => {
     if (!target && last) change({ id: last.revisions }, true);
   }, [!target, last]);
@@ -88,8 +93,8 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
         {result && <Result {...result} prefix={prefix} />}
         {target ? (
           <PreviewOf
-            key={`${id} ${rev} ${round}`}
-            prefix={prefix}
+            key={`${id} ${rev} ${round} ${keysPrefix}`}
+            prefix={keysPrefix}
             target={target}
             suggests={!result}
             applied={applied}

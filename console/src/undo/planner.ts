@@ -24,12 +24,16 @@ export interface Run {
   partial?: boolean; // it may have begun earlier
   repeats?: number; // earlier writes of the same keys that are not listed
   object?: ObjectName; // of key
+  subjects: { key: string; object?: ObjectName }[]; // the first few keys that somebody has named in a request
+  folder?: string; // that has all keys, in base64
+  release?: string; // set for a helm uninstall
 }
 
 export interface Timeline {
   runs: Run[]; // the newest first
   after: number; // the search has covered the changes after this revision
   more: boolean; // a deeper search may find older runs
+  prefix?: string; // of the runs, if the user has typed the name of an object in place of a prefix
 }
 
 /** Target is the state at a revision, or the state without some revisions, such as "5-9,12". */

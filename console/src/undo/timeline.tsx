@@ -8,7 +8,35 @@ import { eachChange } from "../past.ts";
 import { address, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { parseMoment } from "./moment.ts";
-import { pathOf, type Timeline } from "./planner.ts";
+import { pathOf, type Run, type Timeline } from "./planner.ts";
+
+function titleOf(r: Run): string {
+  if (r.release) return t.releaseUninstalled;
+  if (!r.object) return t.runs[r.kind](count(r.keys));
+  return t.objectRuns[r.kind](r.subjects.length > 1 ? t.objects(count(r.keys)) : reveal(r.object.kind));
+}
+
+/** Subjects names what a run has hit: a release, a folder, or the keys themselves. */
+function Subjects({ of: r }: { of: Run }) {
+  const rest = r.keys - r.subjects.length;
+  if (r.release) return <span class="key">{reveal(r.release)}</span>;
+  if (!r.object && rest > 0 && r.folder) return <KeyName name={`${fromBase64(r.folder)}*`} plain />;
+  if (!r.object && rest > 0 && r.subjects.length === 1) return <span class="key">{t.noCommonFolder}</span>;
+  return (
+    <>
+      {r.subjects.map(({ key, object }) =>
+        object ? (
+          <span key={key} class="key">
+            {reveal(r.subjects.length > 1 ? `${object.kind} ${pathOf(object)}` : pathOf(object))}
+          </span>
+        ) : (
+          <KeyName key={key} name={fromBase64(key)} plain />
+        ),
+      )}
+      {rest > 0 && <span class="quiet">{(r.object ? t.moreObjects : t.furtherKeys)(count(rest))}</span>}
+    </>
+  );
+}
 
 export function Runs({ of, prefix, deeper }: { of: Timeline; prefix: Bytes; deeper: () => void }) {
   return (
@@ -21,13 +49,12 @@ export function Runs({ of, prefix, deeper }: { of: Timeline; prefix: Bytes; deep
           href={address("undo", { p: prefix, id: r.revisions })}
           aria-current={r.revisions === route.value.params.id || undefined}
         >
-          <b>{r.object ? t.objectRuns[r.kind](reveal(r.object.kind)) : t.runs[r.kind](count(r.keys))}</b>
+          <b>{titleOf(r)}</b>
           <span class="quiet">
             {r.time > 0 ? <Time ms={r.time} /> : `${t.revision} ${count(r.first)}`}
             {r.user && ` · ${reveal(r.user)}`}
           </span>
-          {r.object ? <span class="key">{reveal(pathOf(r.object))}</span> : <KeyName name={fromBase64(r.key)} plain />}
-          {r.object && r.keys > 1 && <span class="quiet">{t.moreObjects(count(r.keys - 1))}</span>}
+          <Subjects of={r} />
           {r.repeats && <span class="quiet">{t.earlierWrites(count(r.repeats))}</span>}
           {r.partial && <span class="warn">{t.mayBeLonger}</span>}
         </a>

@@ -46,7 +46,7 @@ test("an overwrite has a diff, and the filter limits what is written", async () 
   for (let i = 0; i < 12; i++) await store("leases/kube-system/manager", "Lease", { i });
   const { mod_revision } = await get("/registry/configmaps/pay/settings");
   const page = await open(`undo?p=/registry/&id=${mod_revision}-${Number(mod_revision) + 1}`);
-  await page.locator(".runs a", { hasText: /ConfigMap changed.*pay\/settings/ }).waitFor();
+  await page.locator(".runs a", { hasText: /2 objects changed.*ConfigMap pay\/settings.*Secret pay\/db/ }).waitFor();
   await page.locator(".diff .added", { hasText: 'pool: "10"' }).waitFor();
   assert.doesNotMatch(await page.locator("main").textContent(), /Lease|hidden/);
   await picture(page, "undo-objects");
@@ -59,6 +59,20 @@ test("an overwrite has a diff, and the filter limits what is written", async () 
   await page.getByText(/Undone: 1 of 1 key.*check the result with kubectl/).waitFor();
   assert.match((await get("/registry/configmaps/pay/settings")).value.toString(), /"10"/);
   assert.match((await get("/registry/secrets/pay/db")).value.toString(), /hidden100/);
+});
+
+test("the field takes the name of a Helm release, whose uninstall is one row", async () => {
+  const record = "secrets/news/sh.helm.release.v1.blog.v1";
+  const annotations = { "meta.helm.sh/release-name": "blog", "meta.helm.sh/release-namespace": "news" };
+  await store("clusterroles/reader", "ClusterRole", undefined, { annotations });
+  for (const status of ["deployed", "uninstalling"]) await store(record, "Secret", undefined, { labels: { status } });
+  await remove("clusterroles/reader");
+  await remove(record);
+  const page = await open("undo?p=news/blog");
+  await page.locator(".runs [aria-current]", { hasText: /Helm release uninstalled.*news\/blog/ }).waitFor();
+  await apply(page);
+  await page.getByText("Undone: 2 of 2 keys").waitFor();
+  assert.match((await get(`/registry/${record}`)).value.toString(), /deployed/);
 });
 
 test("the page Keys shows each encoding as YAML", async () => {
