@@ -334,7 +334,7 @@ export const en = {
     overwrite: (kind: string) => `${kind} changed`,
     creation: (kind: string) => `${kind} added`,
   },
-  releaseUninstalled: "Helm release uninstalled",
+  releaseUninstalled: "Helm uninstall",
   objects: (n: string) => counted(n, "object"),
   noCommonFolder: "in one request, with no common folder",
   furtherKeys: (n: string) => `and ${counted(n, "more key")}`,

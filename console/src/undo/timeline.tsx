@@ -20,7 +20,7 @@ function titleOf(r: Run): string {
 function Subjects({ of: r }: { of: Run }) {
   const rest = r.keys - r.subjects.length;
   if (r.release) return <span class="key">{reveal(r.release)}</span>;
-  if (!r.object && rest > 0 && r.folder) return <KeyName name={`${fromBase64(r.folder)}*`} plain />;
+  if (!r.object && rest > 0 && r.folder) return <KeyName name={fromBase64(r.folder)} plain />;
   if (!r.object && rest > 0 && r.subjects.length === 1) return <span class="key">{t.noCommonFolder}</span>;
   return (
     <>

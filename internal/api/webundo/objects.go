@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/undo"
@@ -31,13 +33,18 @@ type objectName struct {
 // encryptedKinds has the kinds that clusters usually encrypt, by their folders.
 var encryptedKinds = map[string]string{"secrets": "Secret", "configmaps": "ConfigMap"}
 
-// hasName reports whether a row could show a text for an object: as its kind, or at the start of
+// hasName reports whether each word of a text is the kind of an object, or the start of
 // its namespace, its name, or its Helm release.
 func hasName(key string, v intent.Verdict, text string) bool {
 	o, release := nameOf(v.Root, key, v.Kind), v.Helm.Release
-	return o != nil && (strings.EqualFold(o.Kind, text) ||
-		strings.Contains("/"+o.Namespace+"/"+o.Name, "/"+text) ||
-		strings.Contains("/"+release.Namespace+"/"+release.Name, "/"+text))
+	if o == nil {
+		return false
+	}
+	names := path.Join("/", o.Namespace, o.Name) + " " +
+		path.Join("/", release.Namespace, release.Name)
+	return !slices.ContainsFunc(strings.Fields(text), func(word string) bool {
+		return !strings.EqualFold(o.Kind, word) && !strings.Contains(names, "/"+word)
+	})
 }
 
 // nameOf returns nil without a root.

@@ -287,12 +287,14 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	r := n.plan.ReviewOf(ctx, n.root)
 	r.ReusePast(n.review)
 	n.review = r
-	if err := bulk.JoinKeys(n.objects.Old.Keys(), n.present(ctx), func(then, now *client.KeyValue) error {
+	old := n.objects.Old.Keys()
+	err = bulk.JoinKeys(old, n.present(ctx), func(then, now *client.KeyValue) error {
 		if then == nil || now != nil && bytes.Equal(then.Value, now.Value) {
 			return nil
 		}
 		return n.compareObject(r, then, now)
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	n.noteHidden(r)

@@ -68,8 +68,8 @@ test("the field takes the name of a Helm release, whose uninstall is one row", a
   for (const status of ["deployed", "uninstalling"]) await store(record, "Secret", undefined, { labels: { status } });
   await remove("clusterroles/reader");
   await remove(record);
-  const page = await open("undo?p=news/blog");
-  await page.locator(".runs [aria-current]", { hasText: /Helm release uninstalled.*news\/blog/ }).waitFor();
+  const page = await open("undo?p=Secret%20news/blog");
+  await page.locator(".runs [aria-current]", { hasText: /Helm uninstall.*news\/blog/ }).waitFor();
   await apply(page);
   await page.getByText("Undone: 2 of 2 keys").waitFor();
   assert.match((await get(`/registry/${record}`)).value.toString(), /deployed/);
