@@ -242,6 +242,7 @@ type Config struct {
 	env      Env
 
 	keepsOpenStore bool
+	formerDataDirs []string
 }
 
 // DiscoveryConfig says where a member without data finds the first members of its cluster: in DNS

@@ -127,3 +127,9 @@ func (c *Config) KeepsOpenStore() bool { return c.keepsOpenStore }
 
 // SetKeepsOpenStore is a method, because each exported field of Config is public API.
 func (c *Config) SetKeepsOpenStore(keeps bool) { c.keepsOpenStore = keeps }
+
+// FormerDataDirs returns where the images of etcd keep their data with the options of this member.
+func (c *Config) FormerDataDirs() []string { return c.formerDataDirs }
+
+// SetFormerDataDirs is a method for the same reason as SetKeepsOpenStore.
+func (c *Config) SetFormerDataDirs(dirs []string) { c.formerDataDirs = dirs }

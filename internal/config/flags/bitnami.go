@@ -140,8 +140,8 @@ func (b *bitnamiContainer) adopt(p *parser, dirFromVariable bool) error {
 	return b.requireUsers(p, ownData)
 }
 
-// requireUsers keeps the member closed wherever Bitnami's image would be closed. With ownData, an
-// earlier release may have run here, with the password only for "auth enable --create-root".
+// requireUsers closes a new cluster wherever Bitnami's image would. With ownData, an earlier
+// release may have run here, which accepts an empty password.
 func (b *bitnamiContainer) requireUsers(p *parser, ownData bool) error {
 	c := &p.result.Config
 	_, named := b.env[bitnamiPassword]
@@ -149,10 +149,10 @@ func (b *bitnamiContainer) requireUsers(p *parser, ownData bool) error {
 	case c.RootPassword != "" || c.RootPasswordFile != "":
 	case b.env[bitnamiPassword+"_FILE"] != "":
 		c.RootPasswordFile = b.env[bitnamiPassword+"_FILE"]
-		c.SetKeepsOpenStore(ownData)
+		c.SetKeepsOpenStore(true)
 	case b.hasPassword():
 		c.RootPassword = b.env[bitnamiPassword]
-		c.SetKeepsOpenStore(ownData)
+		c.SetKeepsOpenStore(true)
 	case !ownData && (named || b.env[bitnamiAllowOpen] != "") && !b.isOn(bitnamiAllowOpen):
 		return errors.New(bitnamiPassword + " is empty: set it to the password for the user " +
 			"root, or set " + bitnamiAllowOpen + "=yes for a cluster without users")

@@ -75,7 +75,7 @@ func TestTheImageTakesBitnamisPassword(t *testing.T) {
 	} {
 		o, err := container.parse(t)
 		require.NoError(t, err, "%+v", container)
-		require.False(t, o.Config.KeepsOpenStore(), "%+v", container)
+		require.Equal(t, want != "" && want != "ours", o.Config.KeepsOpenStore(), "%+v", container)
 		got := cmp.Or(o.Config.RootPassword, o.Config.RootPasswordFile)
 		require.Equal(t, want, got, "%+v", container)
 	}

@@ -38,22 +38,25 @@ func TestAnUnreadableVolumeOfBitnamiIsNotEmpty(t *testing.T) {
 	require.ErrorContains(t, err, "bitnami/etcd")
 }
 
-// Release 0.6.0 ignores Bitnami's variables, and uses that directory only if it is named.
-func TestAnUpgradeInBitnamisDirectoryLocksNobodyOut(t *testing.T) {
-	const (
-		named         = "ETCD_DATA_DIR=" + bitnamiData + " "
-		password      = "ETCD_ROOT_PASSWORD=secret"
-		cairnInVolume = bitnamiData + "/member/db/CURRENT"
-	)
-	for container, want := range map[testContainer]bool{
-		{files: cairnInVolume, env: named + password}:              true,
-		{files: cairnInVolume, env: named + "ETCD_ROOT_PASSWORD="}: false,
-		{files: cairnInVolume, env: password}:                      false,
-		{files: cairnInOwn, env: "ETCD_ROOT_PASSWORD_FILE=file"}:   true,
-		{files: etcdInVolume, env: named + password}:               false,
+// Release 0.6.0 ignores Bitnami's variables.
+func TestAnEmptyPasswordStopsNoUpgrade(t *testing.T) {
+	_, err := testContainer{files: bitnamiData + "/member/db/CURRENT",
+		env: "ETCD_ROOT_PASSWORD= ETCD_DATA_DIR=" + bitnamiData}.parse(t)
+	require.NoError(t, err)
+}
+
+func TestTheImageKnowsWhereOtherImagesKeepData(t *testing.T) {
+	for args, want := range map[string][]string{
+		"":                          {"default.etcd", "opt/bitnami/etcd/data"},
+		"--name m1":                 {"m1.etcd", "var/lib/etcd/m1.etcd"},
+		"--data-dir store":          {"store"},
+		"--data-dir " + t.TempDir(): nil,
 	} {
-		o, err := container.parse(t)
-		require.NoError(t, err, "%+v", container)
-		require.Equal(t, want, o.Config.KeepsOpenStore(), "%+v", container)
+		o, err := testContainer{args: args}.parse(t)
+		require.NoError(t, err)
+		require.Equal(t, want == nil, o.Config.FormerDataDirs() == nil, args)
+		for _, dir := range want {
+			require.Contains(t, o.Config.FormerDataDirs(), filepath.FromSlash(dir))
+		}
 	}
 }

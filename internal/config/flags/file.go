@@ -23,10 +23,10 @@ func (p *parser) readFile(name string) error {
 	if err != nil {
 		return err
 	}
-	var root yaml.Node
 	b = textfile.Decode(b)
-	if err := yaml.Unmarshal(b, &root); err != nil {
-		return fmt.Errorf("%s: %w%s", name, err, syntaxHint(string(b)))
+	root, err := parseYAML(name, b)
+	if err != nil {
+		return err
 	}
 	p.note(slog.LevelInfo, "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided", "path", name)
 	p.result.EmptyFile = strings.TrimSpace(string(b)) == ""
@@ -34,8 +34,8 @@ func (p *parser) readFile(name string) error {
 		p.note(slog.LevelWarn, "the configuration file is empty: all options have their defaults",
 			"path", name)
 	}
-	if err = p.readKeys(nil, &root); err == nil {
-		err = p.findEarlierData(&root)
+	if err = p.readKeys(nil, root); err == nil {
+		err = p.findEarlierData(root)
 	}
 	for _, k := range p.file.disputed {
 		p.note(slog.LevelWarn, "cairn takes this key, and etcd that of the \"<<\" below it: "+
@@ -45,6 +45,15 @@ func (p *parser) readFile(name string) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
+}
+
+func parseYAML(name string, text []byte) (*yaml.Node, error) {
+	var root yaml.Node
+	err := yaml.Unmarshal(text, &root)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w%s", name, err, syntaxHint(string(text)))
+	}
+	return &root, nil
 }
 
 // readKeys reads the keys of a section, or of the whole file if there is no section. As in etcd,

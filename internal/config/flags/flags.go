@@ -139,6 +139,7 @@ func parseBelow(root string, args, environ []string, out io.Writer) (*Options, e
 	p.result.Config.ForceNewClusterOnce = p.result.Config.ForceNewCluster && !forcedByFlag
 	err = p.readSecrets(environ)
 	if err == nil && bitnami != nil {
+		p.result.Config.SetFormerDataDirs(p.formerDataDirs(root))
 		err = bitnami.adopt(p, dirFromVariable)
 	}
 	return p.result, err
@@ -170,14 +171,15 @@ func (p *parser) readSecrets(environ []string) error {
 type parser struct {
 	result  *Options
 	options []*option
-	given   map[string]bool // current names of the options that were given
-	named   map[string]bool // the names under which they were given
+	given   map[string]bool   // current names of the options that were given
+	named   map[string]bool   // the names under which they were given
+	texts   map[string]string // their values as they were written, by the current names
 	file    document
 }
 
 func newParser() *parser {
 	p := &parser{result: &Options{Config: config.Default()}, given: map[string]bool{}}
-	p.named = map[string]bool{}
+	p.named, p.texts = map[string]bool{}, map[string]string{}
 	p.options = newTable(&p.result.Config)
 	return p
 }
@@ -217,6 +219,7 @@ func (p *parser) set(o *option, v string) error {
 		p.note(slog.LevelWarn, "flag is no longer supported - ignoring", "flag-name", o.name)
 	}
 	p.given[o.canonical()], p.named[o.name] = true, true
+	p.texts[o.canonical()] = v
 	if o.alone {
 		if err := o.checkAlone(v); err != nil {
 			return err
