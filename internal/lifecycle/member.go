@@ -91,6 +91,8 @@ func (m *Member) Describe(r *survey.Report) {
 	r.Archive, r.Autopilot, r.Move = m.archiveReport(), m.autopilotReport(), m.openMove()
 	r.Gate, r.SecondClusters = m.Gates.Closed(), m.secondClusters.recent()
 	r.RemovedServing = m.removedServing.recent()
+	hasPassword := m.Config.RootPassword != "" || m.Config.RootPasswordFile != ""
+	r.UnusedPassword = hasPassword && r.Gate.Name == "" && !m.Host.View().Auth.Enabled
 	lead := m.archiveLead.Load()
 	if lead != nil {
 		r.ArchiveLead = *lead

@@ -43,9 +43,8 @@ type Start struct {
 	Cluster *bootstrap.Cluster
 	place   ownPlace
 
-	// Apply sets these.
-	Dropped   []string // peer URLs of the members before this start has removed the others
-	FirstTerm bool     // the cluster is new or restored, and has not run yet
+	// Apply sets Dropped to the peer URLs of the members before this start has removed the others.
+	Dropped []string
 }
 
 // Plan gets the facts that Decide needs. It writes nothing. joined is the result of AwaitCluster.
@@ -90,6 +89,7 @@ func (p *Process) localFacts(
 	f := Facts{Autopilot: cfg.Autopilot.Enabled, Recovering: cfg.Env().Recovering,
 		Force: cfg.ForceNewCluster, ForceOnce: cfg.ForceNewClusterOnce, HasLog: found.Log != nil}
 	if !f.HasLog {
+		f.StrayData = findStrayData(cfg, p.Log)
 		if joined != nil {
 			f.Cluster = &ClusterReply{Runs: joined.Joining}
 		}
@@ -109,7 +109,6 @@ func (p *Process) localFacts(
 // Apply carries a decision out on the open log. It notes force-new-cluster last: if a crash comes
 // before that, the member is alone, and a repetition does no harm.
 func (p *Process) Apply(start *Start, log *wal.Log, read *wal.Recovered, v *machine.View) error {
-	start.FirstTerm = start.Mode != Join && read.HardState.GetTerm() <= machine.FoundingTerm
 	if start.QuorumReturned {
 		p.Log.Warn("the cluster has a quorum again: starting without a recovery")
 	}

@@ -14,36 +14,56 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access/password"
 	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// rootCreated is the revision of a table in which only enableAuth has made changes. "auth enable"
-// does not raise the revision, but "auth disable" does.
-const rootCreated = 4
+// authFacts decide what a password for root does. All but the last are replicated, so the result
+// does not depend on the member, or on how it has started.
+type authFacts struct {
+	enabled   bool
+	turnedOff bool // by "auth disable"
+	used      bool // a client has written to the store
+	onlyIfNew bool // the password is that of ETCD_ROOT_PASSWORD
+}
 
-// turnedOff reports whether an operator has chosen to run without authentication. The alternative
-// is that enableAuth is not complete.
-func turnedOff(v *auth.View) bool {
-	root, ok := v.User(auth.Root)
-	return ok && slices.Contains(root.Roles, auth.Root) && v.Revision > rootCreated
+func authFactsOf(v *machine.View, onlyIfNew bool) authFacts {
+	// root is no sign of a client, because enableAuth may have been interrupted.
+	hasOthers := slices.ContainsFunc(slices.Concat(v.Auth.Users(), v.Auth.Roles()),
+		func(name string) bool { return name != auth.Root })
+	return authFacts{
+		enabled:   v.Auth.Enabled,
+		turnedOff: v.Auth.TurnedOff,
+		used:      v.KV.Rev() > 1 || v.Tree.Used() || v.Leases.Len() > 0 || hasOthers,
+		onlyIfNew: onlyIfNew,
+	}
+}
+
+// decideAuth returns whether the member turns authentication on, or why that stays off.
+func decideAuth(f authFacts) (turnOn bool, whyOpen string) {
+	switch {
+	case f.enabled:
+		return false, ""
+	case f.turnedOff:
+		return false, `somebody has run "auth disable"`
+	case f.used && f.onlyIfNew:
+		return false, "ETCD_ROOT_PASSWORD does not close a store that clients have used"
+	}
+	return true, ""
 }
 
 // checkUsers is the gate for a member with a password for root. The member turns authentication
 // on itself, because a later step of an installation may never run.
 func (m *Member) checkUsers(ctx context.Context) error {
-	v := m.Host.View()
-	switch users := v.Auth; {
-	case users.Enabled:
-		return nil
-	case !m.start.FirstTerm && turnedOff(users): // a restart must not lock the clients out
-		m.Log.Warn(`authentication stays off, because root exists and the cluster has run ` +
-			`before. To turn it on, run "cairn ctl auth enable"`)
-		return nil
-	case !m.start.FirstTerm && m.Config.KeepsOpenStore() && (v.KV.Rev() > 1 || v.Tree.Used()):
-		m.Log.Warn("authentication stays off in spite of ETCD_ROOT_PASSWORD, because clients have " +
-			"used this store without users. To turn it on, set CAIRN_ROOT_PASSWORD")
+	turnOn, whyOpen := decideAuth(authFactsOf(m.Host.View(), m.Config.KeepsOpenStore()))
+	if whyOpen != "" {
+		m.Log.Warn("authentication stays off in spite of the password for root. When all clients "+
+			`have users, run "cairn ctl auth enable --create-root"`, "reason", whyOpen)
+	}
+	if !turnOn {
 		return nil
 	}
+
 	// All members do this at once. After the first one has succeeded, the others are refused.
 	if err := m.enableAuth(ctx); err != nil && !m.Host.View().Auth.Enabled {
 		return fmt.Errorf("cannot turn authentication on: %w", err)

@@ -41,6 +41,8 @@ type Facts struct {
 	Removal error
 	// Unreachable is set if the TLS options let none of the other voters connect.
 	Unreachable error
+	// StrayData is set if the member has no log, and an etcd has left data in a nearby directory.
+	StrayData error
 
 	// The replies of the peers are nil until somebody has asked.
 	Cluster   *ClusterReply
@@ -105,10 +107,14 @@ func decideFirstStart(f Facts) (Decision, error) {
 		return Decision{}, errLeftovers
 	case f.Cluster == nil:
 		return Decision{Needs: AskCluster}, nil
+	case f.Cluster.Refusal != nil && f.StrayData != nil: // the data may only seem to be lost
+		return Decision{}, errors.Join(f.StrayData, f.Cluster.Refusal)
 	case f.Cluster.Refusal != nil:
 		return Decision{}, f.Cluster.Refusal
 	case f.Cluster.Runs:
 		return Decision{Mode: Join}, nil
+	case f.StrayData != nil:
+		return Decision{}, f.StrayData
 	}
 	return Decision{Mode: Bootstrap}, nil
 }

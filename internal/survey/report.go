@@ -123,6 +123,8 @@ type Report struct {
 	TokenKey string `json:"tokenKey,omitempty"`
 	// NeedsInit is set while a cluster of "cairn cluster new" has no authentication.
 	NeedsInit bool `json:"needsInit,omitempty"`
+	// UnusedPassword is set if the member serves without users, and has a password for root.
+	UnusedPassword bool `json:"unusedPassword,omitempty"`
 	// FullestPrefix is the highest use of the quota of a prefix, in percent. Each user can read a
 	// report, so it names no prefix.
 	FullestPrefix int `json:"fullestPrefixPercent,omitempty"`

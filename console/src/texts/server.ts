@@ -150,6 +150,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `未连接到 ${v.peer}：成员间证书被拒绝（${v.error}）`,
     "--peer-cert-file 必须有效、包含该成员的地址，并由其他成员信任的 CA 签发。请替换错误的文件，无需重启。",
   ],
+  "unused-password": () => [
+    "成员配置了 root 的密码，但认证未开启",
+    "等所有客户端都有用户后，设置 ETCD_ROOT_PASSWORD 并运行 cairn ctl auth enable --create-root。如果集群不需要认证，请去掉成员的密码。",
+  ],
   "not-initialized": () => [
     "认证未开启，任何客户端证书都拥有全部权限",
     "如果成员丢失了数据，请先看 docs/guide/recovery.md。否则请运行 cairn cluster init DIR，DIR 是 cairn cluster new 创建的目录。",

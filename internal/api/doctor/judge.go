@@ -80,7 +80,7 @@ func Judge(visits []survey.Visit, now time.Time) []Finding {
 	j.etcdQuota()
 	j.prefixQuotas()
 	j.waits()
-	j.missingInit()
+	j.missingAuth()
 	j.clocks()
 	j.versions()
 	j.upgrade()

@@ -40,7 +40,15 @@ func (j *judge) newest() *survey.Report {
 	return newest
 }
 
-func (j *judge) missingInit() {
+func (j *judge) missingAuth() {
+	if slices.ContainsFunc(j.reports, func(r *survey.Report) bool { return r.UnusedPassword }) {
+		j.add(Finding{
+			Code: "unused-password",
+			What: "authentication is off, although a member has a password for root",
+			Advice: "when all clients have users, run `cairn ctl auth enable --create-root` with " +
+				"ETCD_ROOT_PASSWORD. For an open cluster, take the password from the members",
+		})
+	}
 	if !j.newest().NeedsInit {
 		return
 	}

@@ -73,11 +73,12 @@ type (
 
 // Table is the table for its writer. Only one goroutine may use it.
 type Table struct {
-	enabled  bool
-	revision uint64
-	users    digest.Tree[*User]
-	roles    digest.Tree[*Role]
-	view     *View // the present view; nil after a change
+	enabled   bool
+	turnedOff bool
+	revision  uint64
+	users     digest.Tree[*User]
+	roles     digest.Tree[*Role]
+	view      *View // the present view; nil after a change
 }
 
 var (
@@ -136,7 +137,7 @@ func (t *Table) setting(k, v []byte) error {
 		if len(v) != 1 {
 			return errMalformed
 		}
-		t.enabled = v[0] == 1
+		t.enabled, t.turnedOff = v[0] == 1, v[0] != 1
 	case string(keyRevision):
 		if len(v) != 8 {
 			return errMalformed
@@ -218,7 +219,7 @@ func (t *Table) setRevision(b engine.Batch, n uint64) {
 }
 
 func (t *Table) setEnabled(b engine.Batch, on bool) {
-	t.view, t.enabled = nil, on
+	t.view, t.enabled, t.turnedOff = nil, on, !on
 	v := []byte{0}
 	if on {
 		v[0] = 1
@@ -231,6 +232,14 @@ func (t *Table) changed(b engine.Batch) { t.setRevision(b, t.revision+1) }
 
 // Initialise sets the revision of a new cluster.
 func (t *Table) Initialise(b engine.Batch) { t.setRevision(b, 1) }
+
+// Found gives the table to a new cluster, in which nobody has turned authentication off yet.
+func (t *Table) Found(b engine.Batch) {
+	if t.turnedOff {
+		t.view, t.turnedOff = nil, false
+		b.Delete(engine.Auth, keyEnabled)
+	}
+}
 
 // cover is a list of ranges in ascending order that neither overlap nor touch.
 type cover []wire.Range

@@ -332,3 +332,28 @@ func TestNeedForManyKeys(t *testing.T) {
 	require.NoError(t, v.Allow(Identity{User: Root, Revision: v.Revision}, need(true, "a")))
 	require.Empty(t, visited)
 }
+
+func TestTheTableKnowsThatItWasTurnedOff(t *testing.T) {
+	r := newRig(t)
+	after := func(step func(engine.Batch), want bool) {
+		t.Helper()
+		require.NoError(t, r.do(func(b engine.Batch) error { step(b); return nil }))
+		require.Equal(t, want, r.View().TurnedOff)
+		r.reopen()
+		require.Equal(t, want, r.View().TurnedOff)
+	}
+	enable := func(b engine.Batch) { require.NoError(t, r.Enable(b)) }
+	disable := func(b engine.Batch) { r.Disable(b) }
+	found := func(b engine.Batch) { r.Found(b) }
+
+	after(disable, false)
+	after(func(b engine.Batch) {
+		require.NoError(t, r.AddUser(b, User{Name: Root}))
+		require.NoError(t, r.GrantRole(b, Root, Root))
+	}, false)
+	after(enable, false)
+	after(found, false)
+	require.True(t, r.Enabled())
+	after(disable, true)
+	after(found, false)
+}

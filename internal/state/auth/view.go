@@ -8,10 +8,12 @@ import (
 
 // View is the table at one moment. Any number of goroutines may use it.
 type View struct {
-	Enabled  bool
-	Revision uint64
-	users    users
-	roles    roles
+	Enabled bool
+	// TurnedOff is set after "auth disable". Only that stores a 0 as authEnabled, also in etcd.
+	TurnedOff bool
+	Revision  uint64
+	users     users
+	roles     roles
 }
 
 // Enabled reports whether authentication is on.
@@ -20,7 +22,7 @@ func (t *Table) Enabled() bool { return t.enabled }
 // View returns the table as it is now.
 func (t *Table) View() *View {
 	if t.view == nil {
-		t.view = &View{t.enabled, t.revision, t.users.Copy(), t.roles.Copy()}
+		t.view = &View{t.enabled, t.turnedOff, t.revision, t.users.Copy(), t.roles.Copy()}
 	}
 	return t.view
 }

@@ -29,6 +29,7 @@ func (m *Machine) Found(members []cluster.Member, raise uint64, source string) e
 		return err
 	}
 	m.requests.Stop(m.batch) // the backup may have writes that the table does not know
+	m.auth.Found(m.batch)
 	m.downgrade = Downgrade{}
 	m.batch.Delete(engine.Cluster, clusterDowngrade)
 	if raise > 0 {
