@@ -197,3 +197,29 @@ func TestARotationKeepsACAThatTheOperatorHasAdded(t *testing.T) {
 	files := filesHere(t)
 	require.Equal(t, files["ca/ca.crt"]+string(added), files["a/ca.crt"])
 }
+
+func TestRenewReadsTheFilesAsAMemberDoes(t *testing.T) {
+	s, _ := threeFolders(t)
+	const list = "a=https://a:2380,b=https://b:2380,c=https://c:2380"
+	want := strings.Replace(filesHere(t)["a/cairn.yaml"], "//c:", "//new:", 1)
+	replaceIn(t, "a/cairn.yaml", `"`+list+`"`, ">-\n  "+list)
+	require.Contains(t, filesHere(t)["a/cairn.yaml"], ">-")
+	replaceIn(t, "c/cairn.yaml", `: "https://c:2379"`, ":\n- https://new:2379\n- https://alias:2379",
+		"//c:", "//new:")
+
+	replaceIn(t, "b/cairn.yaml", "\nname:", "\n\tname:")
+	before := filesHere(t)
+	_, err := runCluster("renew .")
+	require.ErrorContains(t, err, "begins with a tab")
+	require.Equal(t, before, filesHere(t))
+
+	replaceIn(t, "b/cairn.yaml", "\n", "\n#")
+	_, err = runCluster("renew .")
+	require.ErrorContains(t, err, "has no options")
+
+	replaceIn(t, "b/cairn.yaml", "\t", "", "\n#", "\n")
+	_, err = s.dir.Renew()
+	require.NoError(t, err)
+	require.Equal(t, want, filesHere(t)["a/cairn.yaml"])
+	require.Contains(t, filesHere(t)["c/backup.env"], "https://new:2379")
+}

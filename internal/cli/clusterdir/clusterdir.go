@@ -111,7 +111,7 @@ func (d *Dir) Open(path string) error {
 	if err := d.loadCAs(); err != nil {
 		return fmt.Errorf(`%w. Name the directory that "cairn cluster new" has written`, err)
 	}
-	return nil
+	return d.checkConfigs()
 }
 
 // AddMember writes the folder of a member that joins the others. It stays only if commit succeeds.
@@ -139,7 +139,10 @@ func (d *Dir) add(m Member, others, listed []Member, commit func() error) (got I
 		d.member(out, m, secret, d.config(m, listed, "existing"))); err != nil {
 		return got, err
 	}
-	got = d.inherit(out, m, others)
+	got, err = d.inherit(out, m, others)
+	if err != nil {
+		return got, err
+	}
 	return got, out.create(commit)
 }
 

@@ -1,23 +1,13 @@
 package clusterdir
 
 import (
-	"bytes"
 	"os"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
 // This file keeps the folders and the administrator's settings current. Autopilot and "cairn
 // member" change the members without this directory.
-
-const (
-	configFile = "cairn.yaml"
-	listIs     = "initial-cluster: "
-)
-
-var listLine = regexp.MustCompile(`(?m)^` + listIs + `(\S.*)$`)
 
 // Folders returns the members and spares that have one.
 func (d *Dir) Folders() (all []Member) {
@@ -32,10 +22,9 @@ func (d *Dir) Folders() (all []Member) {
 
 // IsSpare reports whether the list in a folder lacks its own member.
 func (d *Dir) IsSpare(folder string) bool {
-	text, _ := os.ReadFile(d.Path(folder, configFile)) // without a file, it is no spare
-	found := listLine.FindSubmatch(text)
-	return found != nil &&
-		!strings.Contains(","+strings.Trim(string(found[1]), `"'`), ","+folder+"=")
+	list := d.listOption(folder, listKey)
+	isOwn := func(entry string) bool { return strings.HasPrefix(entry, folder+"=") }
+	return len(list) > 0 && !slices.ContainsFunc(list, isOwn)
 }
 
 // listOf returns the value of --initial-cluster.
@@ -59,15 +48,14 @@ func (d *Dir) SetLists(members []Member) (changed []Member, _ error) {
 	if !d.autopilot {
 		return nil, nil
 	}
-	out, line := files{}, []byte(listIs+strconv.Quote(listOf(members)))
+	out := files{}
 	for _, m := range d.Folders() {
-		path := d.Path(m.Name, configFile)
-		old, err := os.ReadFile(path)
+		err := d.setList(out, m.Name, listOf(members))
 		if err != nil {
 			return nil, err
 		}
-		if text := listLine.ReplaceAllLiteral(old, line); !bytes.Equal(old, text) {
-			out[path], changed = text, append(changed, m)
+		if out[d.Path(m.Name, configFile)] != nil {
+			changed = append(changed, m)
 		}
 	}
 	return changed, out.replace()

@@ -2,14 +2,11 @@ package clusterdir
 
 import (
 	"os"
-	"regexp"
 	"time"
 )
 
 // foundWithin is the time for copying the files of a new cluster, and for starting its members.
 const foundWithin = time.Hour
-
-var foundUntilLine = regexp.MustCompile(`(?m)^found-until: *["']?([^"'\s]+)["']?`)
 
 func foundUntil(t time.Time) string {
 	return `found-until: "` + t.UTC().Format(time.RFC3339) + `"`
@@ -33,15 +30,15 @@ func (d *Dir) MarkFounded() (until time.Time, _ error) {
 		return until, err
 	}
 	for _, folder := range folders {
-		path := d.Path(folder.Name(), "cairn.yaml")
-		text, _ := os.ReadFile(path) // other folders have no such file
-		found := foundUntilLine.FindSubmatch(text)
-		if found == nil {
+		end, err := time.Parse(time.RFC3339, d.option(folder.Name(), "found-until"))
+		if err != nil || !end.After(d.Now) {
 			continue
 		}
-		if t, err := time.Parse(time.RFC3339, string(found[1])); err == nil && t.After(d.Now) {
-			until, out[path] = t, foundUntilLine.ReplaceAllLiteral(text, []byte(foundUntil(d.Now)))
+		err = d.setOption(out, folder.Name(), foundUntil(d.Now))
+		if err != nil {
+			return time.Time{}, err
 		}
+		until = end
 	}
 	return until, out.replace()
 }

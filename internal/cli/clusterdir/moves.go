@@ -8,7 +8,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
@@ -38,20 +37,6 @@ type Move struct {
 	Member
 	former Member
 	hosts  map[string][]string // the new ones, by the path of a certificate
-}
-
-// option returns a value in the cairn.yaml of a folder, or "".
-func (d *Dir) option(folder, key string) string {
-	text, _ := os.ReadFile(d.Path(folder, configFile)) // the operator may have moved the folder
-	found := regexp.MustCompile(`(?m)^` + key + `: *["']?([^"'#\r\n]*)`).FindSubmatch(text)
-	if found == nil {
-		return ""
-	}
-	return strings.TrimSpace(string(found[1]))
-}
-
-func (d *Dir) listOption(folder, key string) []string {
-	return strings.Fields(strings.ReplaceAll(d.option(folder, key), ",", " "))
 }
 
 // hostsIn returns the hosts of the https URLs in some options.
@@ -133,13 +118,10 @@ func (d *Dir) writeMoves(moves []Move) error {
 	}
 	out := files{}
 	for _, m := range d.Folders() {
-		path := d.Path(m.Name, configFile)
-		text, err := os.ReadFile(path)
+		err := d.setList(out, m.Name, movedList(d.listOption(m.Name, listKey), moves))
 		if err != nil {
 			return err
 		}
-		list := movedList(d.listOption(m.Name, "initial-cluster"), moves)
-		out[path] = listLine.ReplaceAllLiteral(text, []byte(listIs+strconv.Quote(list)))
 	}
 	for _, m := range moves {
 		out[d.Path(caFolder, movingMark+m.Name)] = nil

@@ -52,7 +52,7 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	if state == "new" {
 		line("%s", foundUntil(d.Now.Add(foundWithin)))
 	}
-	line("initial-cluster-token: %s", d.token(all))
+	line("%s", d.token(all))
 	line("\n# For an archive, give the key of \"cairn archive key\" to the user cairn,")
 	line("# and put the AWS_ variables into /etc/cairn/archive.env, with mode 600.")
 	line("# archive: s3://BUCKET/PREFIX")
@@ -64,29 +64,30 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	return text
 }
 
-var tokenLine = regexp.MustCompile(`(?m)^initial-cluster-token: *(\S.*)$`)
-
-// token returns that of the other members, as YAML. It has to outlast the CA that it was made from.
+// token returns the entry of the other members. It has to outlast the CA that it was made from.
 func (d *Dir) token(members []Member) string {
+	const key = "initial-cluster-token"
 	for _, m := range slices.Concat(members, d.Folders()) {
-		text, _ := os.ReadFile(d.Path(m.Name, configFile)) // a new member has no folder yet
-		if found := tokenLine.FindSubmatch(text); found != nil {
-			return string(found[1])
+		file, _ := d.readConfig(m.Name) // Open has checked it
+		if _, set := file.Value(key); set {
+			return strings.TrimSuffix(file.Entries[key].YAML, "\n")
 		}
 	}
-	return fmt.Sprintf("cairn-%.8x", d.peerCA.Leaf.SubjectKeyId)
+	return fmt.Sprintf("%s: cairn-%.8x", key, d.peerCA.Leaf.SubjectKeyId)
 }
 
 // EndFounding keeps a member from founding a second cluster after it has lost its disk.
 func (d *Dir) EndFounding(m Member) error {
-	const state = "\ninitial-cluster-state: "
-	path := d.Path(m.Name, "cairn.yaml")
-	text, _ := os.ReadFile(path) // the operator may have moved the folder
-	before, after, found := strings.Cut(string(text), state+"new")
-	if !found || !d.autopilot {
+	const key = "initial-cluster-state"
+	if !d.autopilot || d.option(m.Name, key) != "new" {
 		return nil
 	}
-	return files{path: []byte(before + state + "existing" + after)}.replace()
+	out := files{}
+	err := d.setOption(out, m.Name, key+": existing")
+	if err != nil {
+		return err
+	}
+	return out.replace()
 }
 
 func variables(prefix, endpoints, ca, cert, key string) (text []byte) {
@@ -211,17 +212,18 @@ func (d *Dir) setEndpoints(all, ofMembers []string) (changed bool, _ error) {
 	return true, files{d.Path(AdminSettings): text}.replace()
 }
 
-var advertised = regexp.MustCompile(`(?m)^advertise-client-urls: *["']?https://([^"',\s]+)`)
-
 // Member returns the member that a folder is for, if any. A renamed folder is for none: its
 // certificates do not match the keys of a successor on the same machine.
 func (d *Dir) Member(folder string) (Member, bool) {
-	text, _ := os.ReadFile(d.Path(folder, "cairn.yaml")) // other folders have no such file
-	found := advertised.FindSubmatch(text)
-	named, _ := regexp.Match(`(?m)^name: *["']?`+regexp.QuoteMeta(folder)+`["'\s]`, text)
-	if found == nil || !named {
+	if d.option(folder, "name") != folder {
 		return Member{}, false
 	}
-	m, err := ParseMember(folder + "=" + string(found[1]))
-	return m, err == nil
+	for _, url := range d.listOption(folder, clientURLsOption) {
+		address, secure := strings.CutPrefix(url, "https://")
+		if secure {
+			m, err := ParseMember(folder + "=" + address)
+			return m, err == nil
+		}
+	}
+	return Member{}, false
 }

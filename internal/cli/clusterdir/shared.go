@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/config/flags"
 )
 
 // Inherited names the options that an operator has added to the folders of the other members.
@@ -18,81 +19,87 @@ type Inherited struct {
 }
 
 var (
-	// optionBlock matches a key of the top level, and the lines that continue it.
-	optionBlock = regexp.MustCompile(`(?m)^([\w-]+):.*\n(?:[ \t-].*\n)*`)
-	// ownOption matches the keys that each member has for itself, or only for one start.
-	ownOption = regexp.MustCompile(`^(name|initial-.*|found-until|force-new-cluster|` +
-		`(listen|advertise)-(client|peer)-urls)$`)
-	// placeOption matches the keys that describe a machine, even if all machines are alike so far.
-	placeOption = regexp.MustCompile(`^(zone|leader-priority)$`)
+	// ownOptions are those that each member has for itself, or only for one start. So are all that
+	// begin with "initial-".
+	ownOptions = []string{"name", "found-until", "force-new-cluster", "listen-client-urls",
+		"listen-peer-urls", clientURLsOption}
+	// placeOptions describe a machine, even if all machines are alike so far.
+	placeOptions = []string{"zone", "leader-priority"}
 )
 
-// options returns the blocks of a file by their keys. It works on the text, so that the new file
-// has the operator's own words.
-func options(text string) map[string]string {
-	all := map[string]string{}
-	for _, found := range optionBlock.FindAllStringSubmatch(text+"\n", -1) {
-		if !ownOption.MatchString(found[1]) {
-			all[found[1]] = found[0]
+// entriesFor returns what a new member could inherit from the others, with the paths of its own
+// folder. from are those who have a file: the operator may have moved a folder.
+func (d *Dir) entriesFor(
+	m Member, others []Member,
+) (entries map[string][]flags.Entry, from []Member) {
+	entries = map[string][]flags.Entry{}
+	paths := func(o Member, text string) string {
+		return strings.ReplaceAll(text, d.Path(o.Name)+"/", d.Path(m.Name)+"/")
+	}
+	for _, o := range others {
+		theirs, _ := d.readConfig(o.Name) // Open has checked it
+		if theirs.Entries != nil {
+			from = append(from, o)
+		}
+		for key, e := range theirs.Entries {
+			if !slices.Contains(ownOptions, key) && !strings.HasPrefix(key, "initial-") {
+				e.YAML, e.Meaning = paths(o, e.YAML), paths(o, e.Meaning)
+				entries[key] = append(entries[key], e)
+			}
 		}
 	}
-	return all
+	return entries, from
 }
 
 // inherit gives a new member in out the options that the folders of all others share, and the files
 // in these folders that the options name.
-func (d *Dir) inherit(out files, m Member, others []Member) (got Inherited) {
+func (d *Dir) inherit(out files, m Member, others []Member) (got Inherited, _ error) {
 	path := d.Path(m.Name, configFile)
-	text := string(out[path])
-	own := options(text)
-	var from []Member
-	blocks := map[string][]string{}
-	for _, o := range others {
-		theirs, err := os.ReadFile(d.Path(o.Name, configFile))
-		if err != nil {
-			continue // the operator may have moved the folder
-		}
-		from = append(from, o)
-		moved := strings.ReplaceAll(string(theirs), d.Path(o.Name)+"/", d.Path(m.Name)+"/")
-		for key, block := range options(moved) {
-			blocks[key] = append(blocks[key], block)
-		}
+	own, err := flags.ParseFile(path, out[path])
+	if err != nil {
+		return got, err
 	}
-	for _, key := range slices.Sorted(maps.Keys(blocks)) {
-		all := blocks[key]
-		block, count := all[0], len(all)
+
+	entries, from := d.entriesFor(m, others)
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
+		all := entries[key]
+		first := all[0]
+		differ := slices.ContainsFunc(all,
+			func(e flags.Entry) bool { return e.Meaning != first.Meaning })
 		listens := strings.HasPrefix(key, "listen-") &&
-			(d.Local || strings.Contains(block, from[0].Host))
-		switch differ := len(slices.Compact(all)) > 1; {
-		case !differ && block == own[key]:
-		case differ || count < len(from) || listens || placeOption.MatchString(key):
+			(d.Local || strings.Contains(first.YAML, from[0].Host))
+		switch {
+		case !differ && first.Meaning == own.Entries[key].Meaning:
+		case differ || len(all) < len(from) || listens || slices.Contains(placeOptions, key):
 			got.Uneven = append(got.Uneven, key)
-		case own[key] != "":
-			text = strings.Replace(text, "\n"+own[key], "\n"+block, 1)
-			got.Shared = append(got.Shared, key)
 		default:
-			text += "\n" + block
+			own, err = own.With(first.YAML)
+			if err != nil {
+				return got, err
+			}
 			got.Shared = append(got.Shared, key)
 		}
 	}
-	if out[path] = []byte(text); len(from) > 0 {
-		d.inheritFiles(out, m, from, options(text))
+
+	out[path] = own.Text
+	if len(from) > 0 {
+		d.inheritFiles(out, m, from, own.Entries)
 	}
-	return got
+	return got, nil
 }
 
-func (d *Dir) inheritFiles(out files, m Member, from []Member, blocks map[string]string) {
+func (d *Dir) inheritFiles(out files, m Member, from []Member, options map[string]flags.Entry) {
 	var settings string
-	for _, block := range blocks {
-		if strings.Contains(block, "-file:") { // a log is named by a path or an output
-			settings += block
+	for _, option := range options {
+		if strings.Contains(option.YAML, "-file:") { // a log is named by a path or an output
+			settings += option.YAML
 		}
 	}
 	entries, _ := os.ReadDir(d.Path(from[0].Name)) // it has just read a file there
 	for _, e := range entries {
 		name := e.Name()
 		named := strings.Contains(settings, d.installed(m, name)) ||
-			name == "archive.env" && blocks["archive"] != ""
+			(name == "archive.env" && options["archive"].YAML != "")
 		if _, made := out[d.Path(m.Name, name)]; made || !named {
 			continue
 		}
