@@ -78,7 +78,9 @@ func (m *migration) run() error {
 			return err
 		}
 	}
-	m.warnOfUsers(old)
+	if err := m.checkUsers(visits, old); err != nil {
+		return err
+	}
 	if err := m.awaitLinks(m.look); err != nil {
 		return err
 	}
@@ -205,6 +207,9 @@ func obstacles(visits []survey.Visit, newcomers []string) error {
 	for _, v := range visits {
 		if v.Report == nil {
 			f, name := doctor.Diagnose(visits, v, time.Now())
+			if f.Code == "needs-user" {
+				f.Advice += ". " + userInChart
+			}
 			add("%s: %s\n  %s", v.Endpoint, f.What, f.Advice)
 			failed[name] = true
 			continue

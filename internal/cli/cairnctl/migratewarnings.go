@@ -2,7 +2,11 @@ package cairnctl
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/survey"
@@ -34,28 +38,71 @@ func (f givenFlags) differences() (advice []string) {
 	return advice
 }
 
-// warnOfUsers names what cairn refuses in a cluster with users, and the etcds may allow.
-func (m *migration) warnOfUsers(etcds []survey.Visit) {
-	if len(etcds) == 0 {
-		return
+const userInChart = "With Helm, set auth.rbac.create=true. If the chart has not made root's " +
+	"password, name a secret with it in auth.rbac.existingSecret"
+
+var (
+	errOpenCluster = errors.New("authentication is off, although this command has a user. A " +
+		"member with CAIRN_ROOT_PASSWORD would turn it on, and lock out each client without a " +
+		"user.\nTo keep the cluster open, leave out that variable, and --user here. With Helm, " +
+		"set auth.rbac.create=false.\nOr turn authentication on before the move")
+	errClosedCluster = errors.New("authentication is on, but this command has no user: give " +
+		"--user root.\n" + userInChart)
+)
+
+// askForAuth returns whether authentication is on. It does not use AuthStatus, which etcd 3.4
+// lacks, and which others allow only to root.
+func askForAuth(ctx context.Context, c *client.Client, cfg *client.Config) (on bool, _ error) {
+	_, err := c.Authenticate(ctx, cfg.Username, cfg.Password)
+	switch {
+	case errors.Is(err, rpctypes.ErrAuthNotEnabled) && cfg.Username != "":
+		return false, errOpenCluster
+	case errors.Is(err, rpctypes.ErrAuthNotEnabled):
+		return false, nil
+	case err != nil && !errors.Is(err, rpctypes.ErrAuthFailed):
+		return false, fmt.Errorf("cannot tell whether authentication is on: %w", err)
 	}
-	enabled := m.cfg.Username != "" // for etcd 3.4, which has no AuthStatus
-	_ = m.at(etcds[0].Endpoint, func(ctx context.Context, c *client.Client) error {
-		status, err := c.AuthStatus(ctx)
-		if err == nil {
-			enabled = status.Enabled
-		}
+
+	_, err = c.Get(ctx, "health") // a certificate may name the user
+	if errors.Is(err, rpctypes.ErrUserEmpty) {
+		return true, errClosedCluster
+	}
+	return true, nil
+}
+
+// checkUsers fails the check if the operator is wrong about who may read. It also names what cairn
+// refuses in a cluster with users, and the etcds may allow.
+func (m *migration) checkUsers(visits, etcds []survey.Visit) error {
+	voter := slices.IndexFunc(visits, func(v survey.Visit) bool { return !v.Report.Learner })
+	if len(etcds) == 0 || voter < 0 {
+		return nil
+	}
+	var enabled bool
+	err := m.at(visits[voter].Endpoint, func(ctx context.Context, c *client.Client) (err error) {
+		enabled, err = askForAuth(ctx, c, m.cfg)
 		return err
 	})
-	if !enabled {
-		return
+	switch {
+	case err != nil && m.checkOnly:
+		return err
+	case err != nil:
+		m.say("Warning: %v.\n", err)
 	}
+	if !enabled {
+		return nil
+	}
+
 	m.say("Warning: authentication is on. With cairn, a new password ends the watches of its " +
 		"user.\nThe v2 API and /debug need a user, and a client certificate must name one.")
 	if slices.ContainsFunc(etcds, func(v survey.Visit) bool {
 		return wire.CompareVersions(v.Report.Version, "3.7.0") < 0
 	}) {
 		m.say("The call Status needs a user, too, as in etcd 3.7. RabbitMQ then does not start.")
+		m.say("Calls for leases, members, alarms and compactions need a valid token, unlike in " +
+			"etcd 3.5.21.\n" +
+			"A jetcd service that only renews its lease loses it when its token ends, as at a " +
+			"restart.\nLet such a client also read a key several times in each TTL.")
 	}
 	m.say("See \"Check before you switch\" in docs/compatibility.md.\n")
+	return nil
 }

@@ -100,10 +100,14 @@ func enableAuthWithRoot(ctx context.Context, c *client.Client, password string) 
 	if password == "" {
 		return badArgs("set %s to the password for the user root", rootPassword)
 	}
-	if s, err := c.AuthStatus(ctx); err != nil || s.Enabled {
+	status, err := c.AuthStatus(ctx)
+	if errors.Is(err, rpctypes.ErrUserEmpty) { // etcd 3.5 tells only root that it is on
+		return nil
+	}
+	if err != nil || status.Enabled {
 		return err
 	}
-	_, err := c.UserAdd(ctx, "root", password)
+	_, err = c.UserAdd(ctx, "root", password)
 	if err != nil && !errors.Is(err, rpctypes.ErrUserAlreadyExist) {
 		return err
 	}
