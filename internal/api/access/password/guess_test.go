@@ -100,7 +100,7 @@ func TestTheSamePasswordKeepsItsHash(t *testing.T) {
 func TestPasswordsFromFiles(t *testing.T) {
 	withLogins(t, func(t *testing.T, b *loginBench) {
 		for file, want := range map[string]string{"secret\n": "secret", "secret\r\n": "secret",
-			"\ufeffsecret": "secret", "secret\n\n": "secret\n", "secret \n": "secret ", "\n": ""} {
+			"\ufeffsecret": "secret", "secret\r\n\n": "secret", "secret \n": "secret ", "\n": ""} {
 			require.Equal(t, want, FromFile([]byte(file)))
 			root := Attempt{User: "root", Password: file, Hash: b.hash, MayBeFile: true}
 			expect(t, t.Context(), b.Checker, root, want == "secret", nil)
@@ -110,6 +110,18 @@ func TestPasswordsFromFiles(t *testing.T) {
 			whole, err := b.Hash(t.Context(), file)
 			require.NoError(t, err)
 			root.Hash = whole
+			expect(t, t.Context(), b.Checker, root, true, nil)
+		}
+	})
+}
+
+// 0.7.0 has cut only one line end from a file.
+func TestAPasswordWithALineEndStillLogsIn(t *testing.T) {
+	withLogins(t, func(t *testing.T, b *loginBench) {
+		hash, err := b.Hash(t.Context(), "secret\n")
+		require.NoError(t, err)
+		for _, sent := range []string{"secret\n", "secret\n\n"} {
+			root := Attempt{User: "root", Password: sent, Hash: hash, MayBeFile: true}
 			expect(t, t.Context(), b.Checker, root, true, nil)
 		}
 	})

@@ -232,20 +232,29 @@ func (c *Checker) costOf(a Attempt) int {
 
 // findHash is Match without any memory.
 func (c *Checker) findHash(a Attempt, hashes []string) int {
-	cost, other := c.costOf(a), ""
-	if a.MayBeFile {
-		other = FromFile([]byte(a.Password))
+	cost, forms := c.costOf(a), []string{a.Password}
+	if file := []byte(a.Password); a.MayBeFile && FromFile(file) != "" {
+		// Up to 0.7.0, a member has cut only one line end from the password that it has set.
+		forms = append(forms, cutLineEnd(string(textfile.Decode(file))), FromFile(file))
 	}
+	forms = slices.Compact(forms)
 	return slices.IndexFunc(hashes, func(hash string) bool {
-		return c.compare(hash, a.Password, cost) ||
-			other != "" && other != a.Password && c.compare(hash, other, cost)
+		return slices.ContainsFunc(forms, func(p string) bool { return c.compare(hash, p, cost) })
 	})
 }
 
-// FromFile returns the password in a file, without the byte order mark and the one line end that
+// FromFile returns the password in a file, without the byte order mark and the line ends that
 // editors and shells add.
 func FromFile(content []byte) string {
-	line, ended := strings.CutSuffix(string(textfile.Decode(content)), "\n")
+	text := string(textfile.Decode(content))
+	for strings.HasSuffix(text, "\n") {
+		text = cutLineEnd(text)
+	}
+	return text
+}
+
+func cutLineEnd(text string) string {
+	line, ended := strings.CutSuffix(text, "\n")
 	if ended {
 		return strings.TrimSuffix(line, "\r")
 	}

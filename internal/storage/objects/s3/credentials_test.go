@@ -38,6 +38,7 @@ func TestOnlyAFileWithoutTheProfileLeadsToARole(t *testing.T) {
 	for file, want := range map[string]string{
 		fileWith(t, "[default]\naws_secret_access_key hush\n"):   "a line is malformed",
 		fileWith(t, "[default]\ncredential_process = nothing\n"): "credential_process",
+		fileWith(t, "[default]\nCREDENTIAL_PROCESS = nothing\n"): "in small letters",
 		t.TempDir(): "is a directory",
 		fileWith(t, "[other]\naws_access_key_id = k\n"): "there are no credentials",
 		filepath.Join(t.TempDir(), "missing"):           "there are no credentials",
@@ -46,5 +47,17 @@ func TestOnlyAFileWithoutTheProfileLeadsToARole(t *testing.T) {
 		_, err := Open(objects.Location{Bucket: "bucket"})
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "hush")
+	}
+}
+
+func TestNamesInTheCredentialsFileMayHaveCapitals(t *testing.T) {
+	for _, first := range []string{"AWS_ACCESS_KEY_ID", "aws_access_key_id"} {
+		file := fileWith(t, "[Work]\n"+first+"=Id\nAWS_SECRET_ACCESS_KEY=Key\nAws_Session_Token=T")
+		setVariables(t, "AWS_PROFILE=Work AWS_SHARED_CREDENTIALS_FILE="+file)
+		c, err := readCredentialsFile()
+		require.NoError(t, err)
+		v, err := c.GetWithContext(nil)
+		require.NoError(t, err)
+		require.Equal(t, "Id Key T", v.AccessKeyID+" "+v.SecretAccessKey+" "+v.SessionToken)
 	}
 }

@@ -128,10 +128,13 @@ func findCredentials(transport http.RoundTripper) (*credentials.Credentials, err
 // that cannot be used is an error, because the role of the machine is somebody else.
 func readCredentialsFile() (*credentials.Credentials, error) {
 	file := &credentials.FileAWSCredentials{}
-	c := credentials.New(file)
+	c := credentials.New(anyCaseFile{file})
 	v, err := c.GetWithContext(nil)
 	if err == nil && v.AccessKeyID != "" {
 		return c, nil
+	}
+	if errors.Is(err, errIdleProcess) {
+		return nil, fmt.Errorf("%s: %w", file.Filename, err)
 	}
 	_, statErr := os.Stat(file.Filename) // it also fails for a service that may not enter its home
 	if err == nil || statErr != nil || strings.HasPrefix(err.Error(), `section "`) {
