@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// imageUser is the user and the group of the image. It is that of the widely used Bitnami image of
-// etcd, so that volumes stay readable.
+// imageUser is that of the widely used Bitnami image of etcd, so that volumes stay readable. As
+// there, its first group is 0. It is also in the group 1001, for the files of releases up to 0.7.0.
 const imageUser = 1001
 
 // image makes a container image as a file, in the format of OCI. The file also has the index that
@@ -28,8 +28,8 @@ func (r *release) image(t target, program string) error {
 			link("opt/bitnami/etcd/bin/"+name, "/usr/local/bin/cairn"))
 	}
 	files = append(files,
-		text("etc/passwd", fmt.Sprintf("root:x:0:0::/:\ncairn:x:%d:%[1]d::/var/lib/cairn:\n", imageUser)),
-		text("etc/group", fmt.Sprintf("root:x:0:\ncairn:x:%d:\n", imageUser)),
+		text("etc/passwd", fmt.Sprintf("root:x:0:0::/:\ncairn:x:%d:0::/var/lib/cairn:\n", imageUser)),
+		text("etc/group", fmt.Sprintf("root:x:0:\ncairn:x:%d:cairn\n", imageUser)),
 		file{name: "tmp/", mode: 0o1777})
 	// A new volume gets the owner of the directory that it is mounted on. People who use the images
 	// of etcd mount volumes on the others.
@@ -62,7 +62,7 @@ func (r *release) image(t target, program string) error {
 	config := o.json("application/vnd.oci.image.config.v1+json", map[string]any{
 		"created": created, "architecture": t.arch, "os": t.os,
 		"config": map[string]any{
-			"User": fmt.Sprintf("%d:%[1]d", imageUser),
+			"User": fmt.Sprint(imageUser), // with a group here, a runtime would drop the second one
 			"Env": []string{"PATH=/usr/local/bin", "CAIRN_DEFAULT_ETCD_DATA_DIR=/var/lib/cairn",
 				"CAIRN_DEFAULT_ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379",
 				"CAIRN_DEFAULT_ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379"},

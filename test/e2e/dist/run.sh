@@ -75,13 +75,14 @@ tag=$(skopeo inspect "oci-archive:$image" | jq -r '.Labels["io.github.cairn-kv.e
 same "${tag%%-cairn.*}" "$("$binary" --version | sed -n 's/^etcd Version: //p')" "the tag for kubeadm begins with"
 skopeo inspect "docker-archive:$image:cairn:$tag" >/dev/null || fail "the image lacks the tag $tag"
 umoci unpack --image "$dir/layout:cairn" "$dir/bundle" >"$dir/umoci.log" 2>&1 || fail "$(cat "$dir/umoci.log")"
-jq -e '.process.user.uid == 1001 and (.process.args | join(" ")) == "/usr/local/bin/cairn"' "$dir/bundle/config.json" >/dev/null ||
+jq -e '.process.user == {uid: 1001, gid: 0, additionalGids: [1001]} and
+	(.process.args | join(" ")) == "/usr/local/bin/cairn"' "$dir/bundle/config.json" >/dev/null ||
 	fail "user or command of the image"
 cmp "$dir"/{bundle/rootfs/usr/share/doc/cairn,archive}/$notices || fail "the notices of the image"
 # contained COMMAND...: runs a command in the files of the image, with its user and its variables.
 contained() {
 	mapfile -t vars < <(jq -r '.process.env[]' "$dir/bundle/config.json")
-	exec env -i "${vars[@]}" "${more[@]}" "$(command -v chroot)" --userspec=1001:1001 "$dir/bundle/rootfs" "$@"
+	exec env -i "${vars[@]}" "${more[@]}" "$(command -v chroot)" --userspec=1001:0 --groups=1001 "$dir/bundle/rootfs" "$@"
 }
 free_port && client[image]=http://127.0.0.1:$port
 free_port && peer[image]=http://127.0.0.1:$port
