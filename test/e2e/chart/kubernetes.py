@@ -8,16 +8,26 @@ import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
-KINDS = {"/api/v1": ["Pod", "Secret", "PersistentVolumeClaim"], "/apis/apps/v1": ["StatefulSet"]}
+KINDS = {
+    "/api/v1": {
+        "configmaps": "ConfigMap",
+        "persistentvolumeclaims": "PersistentVolumeClaim",
+        "pods": "Pod",
+        "secrets": "Secret",
+    },
+    "/apis/apps/v1": {"statefulsets": "StatefulSet"},
+    "/apis/networking.k8s.io/v1": {"networkpolicies": "NetworkPolicy"},
+}
 
 
 def find(path):
     if path in KINDS:
-        resources = [{"name": k.lower() + "s", "kind": k, "namespaced": True} for k in KINDS[path]]
+        resources = [{"name": n, "kind": k, "namespaced": True} for n, k in KINDS[path].items()]
         return {"kind": "APIResourceList", "resources": resources}
-    if path.endswith("/statefulsets"):
-        items = [json.loads(f.read_text()) for f in Path(sys.argv[2]).glob("statefulsets.*")]
-        return {"apiVersion": "apps/v1", "kind": "StatefulSetList", "items": items}
+    resource = path.split("/")[-1]
+    if resource in ("statefulsets", "networkpolicies"):
+        items = [json.loads(f.read_text()) for f in Path(sys.argv[2]).glob(resource + ".*")]
+        return {"apiVersion": "v1", "kind": "List", "items": items}
     file = Path(sys.argv[2], ".".join(path.split("/")[-2:]))
     return json.loads(file.read_text()) if file.is_file() else None
 

@@ -67,6 +67,21 @@ optional='[.. | objects | select((.name // .secretName) == "late").optional] | [
 same "$(query Job "$optional")" '[6,true]' "the references of the rollback's job"
 same "$(query StatefulSet "$optional")" '[6,null]' "the references of a member"
 
+step "a member has each variable once, with the user's value"
+cat >"$dir/values" <<'END'
+extraEnvVars:
+  - {name: ETCD_INITIAL_CLUSTER_STATE, value: existing}
+  - {name: MY_POD_NAME, value: own}
+  - {name: ETCD_LISTEN_METRICS_URLS, value: "$(ETCD_LISTEN_METRICS_URLS),http://localhost:1"}
+END
+accepted -f "$dir/values"
+variables='.[0].spec.template.spec.containers[0].env'
+same "$(query StatefulSet "$variables"' | [.[0].name, (.[] | select(.name | test("STATE|POD|METRICS")).value)]')" \
+	'["MY_POD_NAME","own","existing","http://0.0.0.0:9090,http://localhost:1"]' "the variables"
+metrics='extraEnvVars[0].name=ETCD_LISTEN_METRICS_URLS,extraEnvVars[0].value=http://0.0.0.0:2381'
+refused "$metrics" containerPorts.metrics
+accepted --set "$metrics,containerPorts.metrics=2381"
+
 "$HELM" template my "$module/test/e2e/kubelet/standin/etcd" --namespace default \
 	--set imitate=8,replicaCount=3 | yq 'select(.kind == "StatefulSet") |
 	.metadata += {namespace: "default", annotations: {"meta.helm.sh/release-name": "my"}}' >"$dir/bitnami"
@@ -93,10 +108,10 @@ same "$(query StatefulSet '.[0]')" "$(cat "$installed")" "the StatefulSet"
 same "$(query Job length)" 1 "the number of jobs"
 
 step "the move refuses values that would leave the cluster empty or open"
-install_bitnami ETCD_TRUSTED_CA_FILE=ca.crt ETCD_PEER_CLIENT_CERT_AUTH=true
+install_bitnami ETCD_CLIENT_CERT_AUTH=true ETCD_PEER_CLIENT_CERT_AUTH=true
 refused nameOverride=other fullnameOverride=my-etcd
-refused replicaCount=2,persistence.enabled=false,auth.rbac.create=false replicaCount=3 \
-	persistence.enabled=true auth.rbac.create=true auth.{client,peer}.enableAuthentication=true
+refused replicaCount=2,persistence.enabled=false replicaCount=3 \
+	persistence.enabled=true auth.{client,peer}.enableAuthentication=true
 jq 'del(.spec.volumeClaimTemplates) | .spec.template.spec.containers[0].image = "etcd:3.4.9"' \
 	"$dir/bitnami" >"$installed"
 refused auth.clusterSecret.existingSecret=s "no volumes" "etcd 3.5 first" "only after the move"
@@ -109,3 +124,66 @@ advice=(disasterRecovery.enabled=true clusterDomain=corp.test containerPorts.pee
 refused "$tls" "${advice[@]}"
 accepted --set "$tls" "${advice[@]/#/--set=}"
 same "$(grep -c PEER_TRUSTED_CA "$dir/objects")" 0 "objects that need a CA file"
+
+step "a trusted CA stays, and does not become a login"
+install_bitnami ETCD_LISTEN_CLIENT_URLS=https://0.0.0.0:2379 ETCD_TRUSTED_CA_FILE=/opt/bitnami/etcd/certs/client/own.crt
+tls=auth.client.secureTransport=true,auth.client.existingSecret=certs
+refused "$tls,auth.client.enableAuthentication=true" auth.client.{enableAuthentication=false,caFilename=own.crt}
+for upgrade in move next; do
+	accepted --set "$tls,auth.client.caFilename=own.crt"
+	same "$(query StatefulSet "$variables"' | map(select(.name | test("TRUSTED|CERT_AUTH")).value)')" \
+		'["/certs/client/own.crt"]' "the variables after the $upgrade"
+	same "$(query Job 'all(tojson | contains("ETCDCTL_CERT"))')" true "whether the jobs have a certificate"
+	query StatefulSet '.[0]' >"$installed"
+done
+
+step "a cluster that is open in spite of its password moves, and keeps the secret"
+install_bitnami
+accepted --set auth.rbac.create=false
+same "$(query Secret 'map(.metadata.name)')" '["my-etcd","my-etcd-jwt-token"]' "the secrets"
+same "$(grep -c ROOT_PASSWORD "$dir/objects")" 0 "objects that use the password"
+jq '.spec.replicas = 0' "$dir/bitnami" >"$installed"
+refused auth.rbac.create=true "Start the old pods"
+
+step "the move refuses each value that would lose its effect"
+install_bitnami
+lost=(disasterRecovery.cronjob.{command,serviceAccountName} networkPolicy.allowExternalEgress
+	service.{clientPortNameOverride,enabled} volumePermissions.enabled of.a.later.chart)
+refused "$(printf '%s=x,' "${lost[@]}")metrics.podMonitor.enabled=true" "${lost[@]}" metrics.podMonitor.namespace
+refused 'podLabels.a=a{{ .Release.Name }},service.enabled=false' "Write podLabels" service.enabled
+accepted --set service.enabled=true,defrag.enabled=false,preUpgradeJob.enabled=true,configuration=
+while read -r name; do
+	until grep -qE "[[ ]${name}[],]" <(sed '/^needless/q' "$module/deploy/helm/cairn/templates/_bitnami_values.tpl"); do
+		[[ $name == *.* ]] || fail "cairn.knownValues lacks a value in $name"
+		name=${name%.*}
+	done
+done < <(yq -r 'paths(type != "object" or length == 0) | join(".")' "$module/deploy/helm/cairn/values.yaml")
+
+step "no pod starts without a variable that the old release has twice"
+install_bitnami ETCD_NAME=own
+refused logLevel=info ETCD_NAME updateStrategy.rollingUpdate.partition=3
+install_bitnami
+name='extraEnvVars[0].name=ETCD_NAME,extraEnvVars[0].value=own'
+refused "$name" ETCD_NAME
+accepted --set "$name,updateStrategy.rollingUpdate.partition=3"
+query StatefulSet '.[0]' >"$installed"
+accepted --set "$name,updateStrategy.rollingUpdate.partition=0"
+install_bitnami
+
+step "the move overrides no variable of a ConfigMap"
+jq -n '{kind: "ConfigMap", data: {ETCD_LISTEN_METRICS_URLS: "x"}}' >"$dir/api/configmaps.options"
+refused extraEnvVarsCM=options "Put ETCD_LISTEN_METRICS_URLS"
+accepted --set "extraEnvVarsCM=options,$metrics,containerPorts.metrics=2381"
+
+step "the move opens no way through the network, and closes none"
+# policy NAME EGRESS
+policy() { jq -n "{kind: \"NetworkPolicy\", spec: {policyTypes: [\"Egress\"], egress: $2}}" >"$dir/api/networkpolicies.$1"; }
+policy deny '[]'
+refused logLevel=info networkPolicy.enabled=false
+policy my-etcd '[{ports: [{port: 53}]}]'
+refused logLevel=info "limits egress"
+accepted --set networkPolicy.enabled=false
+policy my-etcd '[{}]'
+accepted --set networkPolicy.allowExternal=false
+same "$(query NetworkPolicy '.[0].spec | [.egress, .ingress[2].from[1].podSelector.matchExpressions[0].operator]')" \
+	'[[{}],"In"]' "the policy"

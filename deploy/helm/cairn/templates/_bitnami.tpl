@@ -86,13 +86,9 @@ StatefulSet by its annotation, and keep what they cannot take from the values.
   "replicaCount" (int $old.spec.replicas | default .Values.replicaCount)
   "podManagementPolicy" $old.spec.podManagementPolicy
   "persistence.enabled" true
-  "auth.rbac.create" (or (hasKey $env "ETCD_ROOT_PASSWORD") (hasKey $env "ETCD_ROOT_PASSWORD_FILE"))
   "auth.client.secureTransport" (hasPrefix "https" $env.ETCD_LISTEN_CLIENT_URLS)
   "auth.peer.secureTransport" (hasPrefix "https" $peerURL)
 -}}
-{{- /* With a CA, etcd demands certificates, too. */ -}}
-{{- if $env.ETCD_TRUSTED_CA_FILE }}{{ $_ := set $running "auth.client.enableAuthentication" true }}{{ end -}}
-{{- if $env.ETCD_PEER_CLIENT_CERT_AUTH }}{{ $_ := set $running "auth.peer.enableAuthentication" true }}{{ end -}}
 {{- /* Without this value, Helm would delete the volume claim with the backups. */ -}}
 {{- if eq (toString $env.ETCD_DISASTER_RECOVERY) "yes" }}{{ $_ := set $running "disasterRecovery.enabled" true }}{{ end -}}
 {{- with regexFind `\.svc\.[^:,$]+:[0-9]+$` $peerURL | trimPrefix ".svc." -}}
@@ -105,10 +101,14 @@ StatefulSet by its annotation, and keep what they cannot take from the values.
 {{- end -}}
 {{- end -}}
 
-{{- range list "configuration" "existingConfigmap" "nodeAffinityPreset.type" "service.externalIPs" "service.extraPorts" "networkPolicy.ingressNSMatchLabels" "networkPolicy.ingressNSPodMatchLabels" -}}
-{{- if include "cairn.valueAt" (list $values .) }}
-- Replace {{ . }}: this chart would ignore it.
+{{- $known := include "cairn.knownValues" . | fromYaml -}}
+{{- include "cairn.lostValues" (dict "known" $known "values" $values "prefix" "" "strict" (not (contains "/charts/" .Template.BasePath))) -}}
+{{- if not (kindIs "string" (.Values.extraEnvVars | default list)) -}}
+{{- include "cairn.accessObstacles" . -}}
+{{- include "cairn.hiddenVariables" . -}}
 {{- end -}}
+{{- if and .Values.metrics.podMonitor.enabled (not .Values.metrics.podMonitor.namespace) }}
+- Set metrics.podMonitor.namespace: the default is monitoring in Bitnami's chart, and {{ .Release.Namespace }} in this one.
 {{- end -}}
 
 {{- range list "command" "args" "lifecycleHooks" "customStartupProbe" "customLivenessProbe" "customReadinessProbe" "extraEnvVars" -}}
@@ -117,11 +117,6 @@ StatefulSet by its annotation, and keep what they cannot take from the values.
 {{- end -}}
 {{- end -}}
 
-{{- $peer := .Values.auth.peer -}}
-{{- /* Only this chart has a default for that file. */ -}}
-{{- if and $peer.existingSecret $peer.caFilename $env.ETCD_PEER_CERT_FILE (not $env.ETCD_PEER_TRUSTED_CA_FILE) }}
-- Set auth.peer.caFilename="": the running pods have no CA file.
-{{- end -}}
 {{- if .Values.auth.clusterSecret.existingSecret }}
 - Set auth.clusterSecret only after the move: etcd does not know it.
 {{- end -}}
@@ -131,6 +126,84 @@ StatefulSet by its annotation, and keep what they cannot take from the values.
 {{- if and (gt (int $old.spec.replicas) 1) (regexMatch ":v?3\\.[0-4]([.-]|$)" $old.container.image) }}
 - Upgrade to etcd 3.5 first: {{ $old.container.image }} cannot be in one cluster with cairn.
 {{- end -}}
+{{- end -}}
+
+{{/*
+One line for each value that would change who may connect or log in. Only the cluster knows whether
+authentication is on, so the job of the check compares that with auth.rbac.create.
+*/}}
+{{- define "cairn.accessObstacles" -}}
+{{- $old := include "cairn.inherited" . | fromJson -}}
+{{- $env := $old.env -}}
+{{- with .Values.auth.rbac -}}
+{{- if and .create (not (or .existingSecret $env.ETCD_ROOT_PASSWORD $env.ETCD_ROOT_PASSWORD_FILE)) }}
+- Set auth.rbac.create=false, as in the running pods.
+{{- else if and .create (not $old.spec.replicas) }}
+- Start the old pods, so that the check can ask whether authentication is on. Or move with auth.rbac.create=false, which leaves it as it is.
+{{- end -}}
+{{- end -}}
+{{- if and (include "cairn.usesJWT" .) (not (hasPrefix "jwt" (toString $env.ETCD_AUTH_TOKEN))) }}
+- Set auth.token.type=simple, as in the running pods.
+{{- end -}}
+
+{{- $new := dict -}}
+{{- range include "cairn.containerEnv" . | fromYamlArray }}{{ $_ := set $new .name (.value | default "-") }}{{ end -}}
+{{- range $side, $prefix := dict "client" "ETCD_" "peer" "ETCD_PEER_" -}}
+{{- $login := print $prefix "CLIENT_CERT_AUTH" -}}
+{{- $hadLogin := not (has (get $env $login) (list "" "false")) -}}
+{{- if eq $hadLogin (has (get $new $login) (list "" "false")) }}
+- Set auth.{{ $side }}.enableAuthentication={{ $hadLogin }}, as in the running pods.
+{{- end -}}
+{{- $ca := print $prefix "TRUSTED_CA_FILE" -}}
+{{- $file := get $env $ca | splitList "/" | last -}}
+{{- if ne $file (get $new $ca | splitList "/" | last) }}
+- Set auth.{{ $side }}.caFilename={{ $file | default (quote "") }}: the running pods have {{ $ca }}={{ get $env $ca | quote }}.
+{{- end -}}
+{{- end -}}
+
+{{- if .Values.networkPolicy.enabled -}}
+{{- $policy := include "cairn.inheritedPolicy" . | fromJson -}}
+{{- if and (has "Egress" ($policy.policyTypes | default list)) (ne (toJson $policy.egress) "[{}]") }}
+- The network policy limits egress, and that of this chart does not. Write a policy of your own for ingress and egress. Then set networkPolicy.enabled=false.
+{{- else if and (not $policy) (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace "").items }}
+- Set networkPolicy.enabled=false, as in the running release: a new policy could admit clients that your other policies keep out.
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The specification of the network policy of a release that comes from Bitnami's chart, as JSON. */}}
+{{- define "cairn.inheritedPolicy" -}}
+{{- $policy := dict -}}
+{{- if include "cairn.inherited" . | fromJson -}}
+{{- $policy = lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (include "cairn.fullname" .) | default dict -}}
+{{- end -}}
+{{- dig "spec" dict $policy | toJson -}}
+{{- end -}}
+
+{{/* One line for each variable of a ConfigMap or a secret that only this chart would override. */}}
+{{- define "cairn.hiddenVariables" -}}
+{{- $old := include "cairn.inherited" . | fromJson -}}
+{{- $own := include "cairn.extraEnv" . | fromYamlArray -}}
+{{- range $kind, $name := dict "ConfigMap" .Values.extraEnvVarsCM "Secret" .Values.extraEnvVarsSecret -}}
+{{- if $name -}}
+{{- $data := lookup "v1" $kind $.Release.Namespace (tpl $name $) | default dict | dig "data" dict -}}
+{{- range include "cairn.containerEnv" $ | fromYamlArray -}}
+{{- if and (hasKey $data .name) (not (hasKey $old.env .name)) (not (has . $own)) }}
+- Put {{ .name }} into extraEnvVars: this chart would override the one in the {{ $kind }}.
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Not empty if clients need a certificate. With only a caFilename, Bitnami's pods demand one, but do not
+take its name for a user. That value has a default here, so the running pods have to tell.
+*/}}
+{{- define "cairn.checksClients" -}}
+{{- $env := include "cairn.inherited" . | fromJson | dig "env" dict -}}
+{{- $onlyCA := and (contains "/certs/client/" (get $env "ETCD_TRUSTED_CA_FILE")) (has (get $env "ETCD_CLIENT_CERT_AUTH") (list "" "false")) -}}
+{{- with .Values.auth.client }}{{ if or .enableAuthentication (and $onlyCA .caFilename) }}yes{{ end }}{{ end -}}
 {{- end -}}
 
 {{/* Prints a value, unless it is empty. Call it with a list of the values and a path. */}}

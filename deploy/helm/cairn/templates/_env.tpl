@@ -72,6 +72,8 @@
 {{- if .enableAuthentication }}
 - name: ETCD_CLIENT_CERT_AUTH
   value: "true"
+{{- end }}
+{{- if include "cairn.checksClients" $ }}
 - name: ETCD_TRUSTED_CA_FILE
   value: /certs/client/{{ .caFilename | default "ca.crt" }}
 {{- end }}
@@ -91,6 +93,46 @@
 - name: ETCD_AUTH_TOKEN
   value: jwt,priv-key=/certs/token/{{ $auth.token.privateKey.filename }},sign-method={{ $auth.token.signMethod }},ttl={{ $auth.token.ttl }}
 {{- end }}
+{{- end -}}
+
+{{/* All variables of a member's container. Those of the user win. */}}
+{{- define "cairn.containerEnv" -}}
+{{- $endpoint := printf "%s://localhost:%v" (include "cairn.clientScheme" .) .Values.containerPorts.client -}}
+{{- $forCommands := list (dict "name" "ETCDCTL_ENDPOINTS" "value" $endpoint) | toYaml -}}
+{{- include "cairn.joinEnv" (list (include "cairn.podEnv" .) (include "cairn.memberEnv" .) $forCommands (include "cairn.clientEnv" .) (include "cairn.extraEnv" .)) -}}
+{{- end -}}
+
+{{/*
+The variables that the previous revision may have twice, as Bitnami's chart and this one up to 0.7.0
+allow. The StatefulSet does not always show that, because a patch merges the two.
+*/}}
+{{- define "cairn.doubledVariables" -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cairn.fullname" .) | default dict -}}
+{{- if and $set (not (dig "metadata" "annotations" "cairn/unique-variables" "" $set)) -}}
+{{- $running := list -}}
+{{- range dig "spec" "template" "spec" "containers" list $set -}}
+{{- if eq .name "etcd" }}{{ range .env }}{{ $running = append $running .name }}{{ end }}{{ end -}}
+{{- end -}}
+{{- $ofChart := include "cairn.memberEnv" . | fromYamlArray | toJson -}}
+{{- $ofUser := include "cairn.extraEnv" . | fromYamlArray -}}
+{{- range include "cairn.containerEnv" . | fromYamlArray -}}
+{{- $count := sub (len $running) (len (without $running .name)) -}}
+{{- $overrides := and (contains (quote .name) (toJson $ofUser)) (contains (quote .name) $ofChart) -}}
+{{- $isNew := and (include "cairn.runsBitnami" $set) (has .name (list "ETCD_INITIAL_CLUSTER_STATE" "ETCD_LISTEN_METRICS_URLS")) -}}
+{{- if or (gt $count 1) (and $count $overrides (not $isNew)) }} {{ .name }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Refuses a variable of the user that takes the port of the probes away. */}}
+{{- define "cairn.checkProbePort" -}}
+{{- $port := .Values.containerPorts.metrics -}}
+{{- range include "cairn.extraEnv" . | fromYamlArray -}}
+{{- $urls := regexReplaceAll `http://(localhost|127\.[0-9.]+|\[::1\]):` (.value | default "" | toString) "local:" -}}
+{{- if and (eq .name "ETCD_LISTEN_METRICS_URLS") $urls (not (regexMatch (printf `http://[^,]*:%v(,|$)|\)(,|$)` $port) $urls)) -}}
+{{- fail (printf "the probes need http://0.0.0.0:%v, but extraEnvVars has %s=%s. Set containerPorts.metrics to the port of that variable, or add the URL to it" $port .name .value) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "cairn.restoreEnv" -}}
@@ -124,16 +166,27 @@
 {{- end }}
 {{- end -}}
 
-{{/* Joins lists of variables. Of equal names, only the last one stays: server-side apply demands that. */}}
+{{/*
+Joins lists of variables. Of equal names, only the last value stays: server-side apply demands that.
+$(NAME) can refer only to an earlier variable. So a value with such a reference keeps its own place,
+and any other one takes the first place of its name.
+*/}}
 {{- define "cairn.joinEnv" -}}
-{{- $all := list -}}
-{{- range . }}{{ $all = concat $all (fromYamlArray .) }}{{ end -}}
-{{- $last := dict -}}
-{{- range $i, $variable := $all }}{{ $_ := set $last .name $i }}{{ end -}}
-{{- range $i, $variable := $all -}}
-{{- if eq $i (index $last .name) }}
-- {{ toJson . }}
+{{- $names := list -}}
+{{- $byName := dict -}}
+{{- range . -}}
+{{- range fromYamlArray . -}}
+{{- if contains "$(" (toString .value) -}}
+{{- $names = without $names .name -}}
+{{- $self := printf "$(%s)" .name -}}
+{{- $_ := set . "value" (replace $self (dig .name "value" $self $byName | toString) .value) -}}
 {{- end -}}
+{{- $names = append $names .name -}}
+{{- $_ := set $byName .name . -}}
+{{- end -}}
+{{- end -}}
+{{- range uniq $names }}
+- {{ get $byName . | toJson }}
 {{- end -}}
 {{- end -}}
 

@@ -111,7 +111,7 @@ securityContext:
 {{- define "cairn.clientEnv" -}}
 {{- $client := .Values.auth.client -}}
 {{- if $client.secureTransport }}
-{{- if or $client.useAutoTLS (not $client.enableAuthentication) }}
+{{- if or $client.useAutoTLS (not (include "cairn.checksClients" .)) }}
 - name: ETCDCTL_INSECURE_SKIP_TLS_VERIFY
   value: "true"
 {{- else }}
@@ -128,7 +128,7 @@ securityContext:
 {{/* Not empty if a job needs /certs/client. A variable of the user, such as ETCDCTL_CACERT, may name a file there. */}}
 {{- define "cairn.needsClientCerts" -}}
 {{- $named := or (include "cairn.extraEnvFrom" .) (include "cairn.extraEnv" . | regexMatch "/certs/client|KeyRef") -}}
-{{- with .Values.auth.client }}{{ if and .secureTransport (or .enableAuthentication $named) (not .useAutoTLS) }}yes{{ end }}{{ end }}
+{{- with .Values.auth.client }}{{ if and .secureTransport (or (include "cairn.checksClients" $) $named) (not .useAutoTLS) }}yes{{ end }}{{ end }}
 {{- end -}}
 
 {{/*

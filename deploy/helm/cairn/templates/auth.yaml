@@ -1,6 +1,9 @@
 {{- $rbac := .Values.auth.rbac -}}
 {{- $name := include "cairn.fullname" . -}}
-{{- if and $rbac.create (not $rbac.existingSecret) -}}
+{{- /* Bitnami's pods need their secret until they are replaced, and it may be the only copy of the password. */ -}}
+{{- $running := include "cairn.inherited" . | fromJson -}}
+{{- $inUse := and $running.moving (toJson $running.env | contains "\"ETCD_ROOT_PASSWORD") -}}
+{{- if and (or $rbac.create $inUse) (not $rbac.existingSecret) -}}
 {{- $old := lookup "v1" "Secret" .Release.Namespace $name | default dict -}}
 {{- $key := $rbac.existingSecretPasswordKey | default "etcd-root-password" -}}
 apiVersion: v1

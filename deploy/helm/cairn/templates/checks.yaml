@@ -64,3 +64,11 @@ object. "lookup" finds nothing in "helm template": then only the members and the
 {{- fail (printf "the volumes of an earlier installation are there, but the secret %s with the password of root is not. Set auth.rbac.rootPassword or auth.rbac.existingSecret to that password. For an empty cluster, delete the volume claims data-%s-*" $name $name) -}}
 {{- end -}}
 {{- end -}}
+
+{{- /* To delete one of two equal names, Helm's patch deletes both. The next upgrade adds one again. */ -}}
+{{- with and $want (include "cairn.doubledVariables" .) -}}
+{{- $strategy := $.Values.updateStrategy -}}
+{{- if and (ne $strategy.type "OnDelete") (lt (int ($strategy.rollingUpdate).partition) $want) -}}
+{{- fail (printf "both the old chart and extraEnvVars set%s, and Helm would drop both values. Run this upgrade twice: with --set updateStrategy.rollingUpdate.partition=%d, which replaces no pod, and then with 0 for that value" . $want) -}}
+{{- end -}}
+{{- end -}}

@@ -24,7 +24,13 @@ spec:
   podSelector:
     matchLabels:
       {{- include "cairn.selector" . | nindent 6 }}
+  {{- if eq (toJson (include "cairn.inheritedPolicy" . | fromJson).egress) "[{}]" }}
+  # Without this rule of the old policy, another one could cut the members off.
+  policyTypes: [Ingress, Egress]
+  egress: [{}]
+  {{- else }}
   policyTypes: [Ingress]
+  {{- end }}
   ingress:
     # Only members and the job of recoverFrom reach the peer port: it can change all data.
     - ports:
@@ -49,6 +55,14 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/instance: {{ .Release.Name }}
+        {{- if include "cairn.inherited" . | fromJson }}
+            # Bitnami's policy does not admit the other pods of a parent chart.
+            matchExpressions:
+              - {key: app.kubernetes.io/component, operator: In, values: [auth, recover, shrink, snapshotter]}
+        - podSelector:
+            matchLabels:
+              {{- include "cairn.selector" . | nindent 14 }}
+        {{- end }}
       {{- end }}
     {{- with .Values.networkPolicy.extraIngress }}
     {{- tpl (toYaml .) $ | nindent 4 }}

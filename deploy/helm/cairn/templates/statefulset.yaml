@@ -1,7 +1,7 @@
 {{- /* Helm renders this file first. Other templates would fail on Bitnami's defaults without a hint. */ -}}
 {{- include "cairn.checkBitnami" . -}}
 {{- $inherited := include "cairn.inherited" . | fromJson -}}
-{{- $annotations := dict -}}
+{{- $annotations := dict "cairn/unique-variables" "true" -}}
 {{- with .Values.recoverFrom }}{{ $_ := set $annotations "cairn/recovered-from" . }}{{ end -}}
 {{- if $inherited }}{{ $_ := set $annotations "cairn/moved-from" "bitnami" }}{{ end -}}
 {{- $fullname := include "cairn.fullname" . -}}
@@ -147,14 +147,7 @@ spec:
           args: {{ toJson . }}
           {{- end }}
           env:
-            {{- include "cairn.podEnv" . | nindent 12 }}
-            {{- include "cairn.memberEnv" . | nindent 12 }}
-            - name: ETCDCTL_ENDPOINTS
-              value: {{ include "cairn.clientScheme" . }}://localhost:{{ $ports.client }}
-            {{- include "cairn.clientEnv" . | nindent 12 }}
-            {{- with .Values.extraEnvVars }}
-            {{- tpl (toYaml .) $ | nindent 12 }}
-            {{- end }}
+            {{- include "cairn.containerEnv" . | indent 12 }}
           ports:
             - name: client
               containerPort: {{ $ports.client }}
@@ -169,6 +162,7 @@ spec:
           {{ $probe }}:
             {{- toYaml $custom | nindent 12 }}
           {{- else if $values.enabled }}
+          {{- include "cairn.checkProbePort" $ }}
           {{ $probe }}:
             httpGet:
               path: /{{ $path }}

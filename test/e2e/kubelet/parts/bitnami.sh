@@ -18,7 +18,6 @@ wrong_values() {
 	refused fullnameOverride=my-etcd "$chart" --reset-then-reuse-values
 	helm upgrade my "$chart" --reset-then-reuse-values --set fullnameOverride=my-etcd --dry-run=server
 	refused replicaCount=3 "$chart" --set nameOverride=etcd
-	refused auth.rbac.create=true "${right[@]}" --set auth.rbac.create=false
 	refused auth.peer.secureTransport=false "${right[@]}" --set auth.peer.secureTransport=true
 	refused "Replace configuration" "${right[@]}" --set configuration=text
 	refused "Change command" "${right[@]}" --set 'command={/bin/bash,-c,etcd}'
@@ -26,6 +25,8 @@ wrong_values() {
 
 unfit_cluster() {
 	local id
+	refused my-etcd-check "${right[@]}" --set auth.rbac.create=false
+	contains "$(kubectl logs job/my-etcd-check)" auth.rbac.create=true "the log of the job"
 	eventually quietly ctl member add absent --learner --peer-urls http://127.0.0.1:1
 	id=$(ctl member list | grep unstarted | cut -d , -f 1)
 	refused my-etcd-check "${right[@]}"

@@ -91,6 +91,24 @@ spec:
             - {name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380"}
             - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(MY_POD_NAME).{{ $domain }}:2379,http://{{ $name }}.{{ $suffix }}:2379"}
             - {name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(MY_POD_NAME).{{ $domain }}:2380"}
-            {{- if gt (len $members) 1 }}
+            {{- if and $early (gt (len $members) 1) }}
+            - {name: ETCD_INITIAL_CLUSTER_STATE, value: {{ ternary "new" "existing" .Release.IsInstall }}}
+            {{- end }}
+            {{- if or (not $early) (gt (len $members) 1) }}
+            - {name: ETCD_INITIAL_CLUSTER_TOKEN, value: etcd-cluster-k8s}
             - {name: ETCD_INITIAL_CLUSTER, value: {{ join "," $members | quote }}}
             {{- end }}
+            {{- range .Values.extraEnvVars }}
+            - {{ toJson . }}
+            {{- end }}
+{{- if not $early }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: {{ $name }}}
+spec:
+  podSelector: {matchLabels: {{ toJson $labels }}}
+  policyTypes: [Ingress, Egress]
+  ingress: [{ports: [{port: 2379}, {port: 2380}]}]
+  egress: [{}]
+{{- end }}
