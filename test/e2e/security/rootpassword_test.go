@@ -177,3 +177,41 @@ func TestBitnamisPasswordSparesOnlyAStoreThatWasUsed(t *testing.T) {
 		require.Equal(t, want, readLocally(t, m))
 	}
 }
+
+func TestAJoinerClosesNoClusterThatWasUsed(t *testing.T) {
+	t.Parallel()
+	a, b := process.NewMember(t, "a"), process.NewMember(t, "b")
+	a.Start("--initial-cluster", "a="+a.PeerURL())
+	ctx, c := testtime.Context(t), a.Connect()
+	_, err := c.Put(ctx, "key", "value")
+	require.NoError(t, err)
+	_, err = c.MemberAdd(ctx, []string{b.PeerURL()})
+	require.NoError(t, err)
+
+	b.Env = []string{"CAIRN_DEFAULT_ETCD_DATA_DIR=" + b.Dir, "ETCD_ROOT_PASSWORD=secret"}
+	b.Start("--initial-cluster", "a="+a.PeerURL()+",b="+b.PeerURL(),
+		"--initial-cluster-state", "existing")
+	require.NoError(t, readLocally(t, b))
+	require.Contains(t, b.Out.String(), "authentication stays off")
+}
+
+func TestTheHealthCheckOfTheManualWorksWithAndWithoutUsers(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../../docs/guide/install.md")
+	require.NoError(t, err)
+	_, check, _ := strings.Cut(string(page), "test: [CMD, etcd")
+	check, _, _ = strings.Cut(check, "]")
+	args := strings.Split(strings.ReplaceAll(check, `"`, ""), ", ")
+
+	m := process.NewMember(t, "a")
+	for _, env := range [][]string{nil, {"CAIRN_ROOT_PASSWORD=PASSWORD"}} {
+		m.Env = env
+		m.Start("--initial-cluster", "a="+m.PeerURL(), "--bcrypt-cost", "4")
+		cmd := exec.CommandContext(testtime.Context(t), process.Binary, args...)
+		cmd.Env = []string{"ETCDCTL_ENDPOINTS=" + m.Client}
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, string(out))
+		require.Contains(t, string(out), "is healthy")
+		m.Stop()
+	}
+}
