@@ -87,8 +87,9 @@ accepted --set "$metrics,containerPorts.metrics=2381"
 	.metadata += {namespace: "default", annotations: {"meta.helm.sh/release-name": "my"}}' >"$dir/bitnami"
 # install_bitnami [NAME=VALUE...]: installs the stand-in for Bitnami's chart 8, with more variables.
 install_bitnami() {
-	jq '.spec.template.spec.containers[0].env +=
-		[$ARGS.positional[] | split("=") | {name: .[0], value: .[1]}]' "$dir/bitnami" --args "$@" >"$installed"
+	jq '[$ARGS.positional[] | split("=") | {name: .[0], value: .[1]}] as $new |
+		.spec.template.spec.containers[0].env |= map(select(.name | IN($new[].name) | not)) + $new' \
+		"$dir/bitnami" --args "$@" >"$installed"
 }
 
 step "the move from Bitnami's chart checks first, and keeps each member"
@@ -160,7 +161,7 @@ while read -r name; do
 done < <(yq -r 'paths(type != "object" or length == 0) | join(".")' "$module/deploy/helm/cairn/values.yaml")
 
 step "no pod starts without a variable that the old release has twice"
-install_bitnami ETCD_NAME=own
+install_bitnami ETCD_NAME={chart,own}
 refused logLevel=info ETCD_NAME updateStrategy.rollingUpdate.partition=3
 install_bitnami
 name='extraEnvVars[0].name=ETCD_NAME,extraEnvVars[0].value=own'
