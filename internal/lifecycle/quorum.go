@@ -5,17 +5,51 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// awaitQuorum is the gate that opens when the cluster has committed an entry of this member.
+// awaitQuorum is the gate that opens when the cluster knows this member, and it has caught up.
 func (m *Member) awaitQuorum(ctx context.Context) error {
 	select {
 	case <-m.Host.Ready():
-		return m.awaitHearing(ctx)
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+
+	err := m.catchUp(ctx)
+	if err != nil {
+		return err
+	}
+	return m.awaitHearing(ctx)
+}
+
+// catchUp waits for a linearizable read. Until then, the calls of clients would time out here. A
+// member that is corrupt or cannot write may never catch up, and must open for its repair.
+func (m *Member) catchUp(ctx context.Context) error {
+	read := make(chan error, 1)
+	next := time.After(0)
+	for {
+		_, changed := m.Host.Health()
+		cause := m.Host.Verdict().Cause
+		if cause == wire.CauseCorrupt || cause == wire.CauseCannotWrite {
+			return nil
+		}
+
+		select {
+		case <-next:
+			go func() { read <- m.Host.Read(ctx) }() // it ends at its timeout, or with the host
+		case err := <-read:
+			if err == nil {
+				return nil
+			}
+			next = time.After(checkEvery / 10)
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 }
 
@@ -28,7 +62,7 @@ func (m *Member) missingForQuorum() string {
 	case m.Host.Leader() == 0:
 		return "waiting for the members to elect a leader"
 	}
-	return "waiting for the leader's answer"
+	return "catching up with the leader"
 }
 
 // checkConnections returns nil if the member is connected to a quorum.

@@ -91,6 +91,8 @@ func (v Visit) Outage() string {
 		return wire.CauseLateLog.Text()
 	case r.Health != nil:
 		return r.Health.Reason
+	case r.Gate.Name != "":
+		return r.Gate.Reason
 	}
 	return ""
 }
