@@ -185,7 +185,7 @@ func (c *Client) newConn(
 	}
 	opts := []grpc.DialOption{
 		grpc.WithResolvers(r),
-		grpc.WithTransportCredentials(creds),
+		grpc.WithTransportCredentials(earlyCredentials{creds}),
 		grpc.WithContextDialer(dialEndpoint),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithConnectParams(reconnect),

@@ -31,7 +31,7 @@ import (
 //     carries it out once (see writes). If no repeat succeeds, the caller gets an error that
 //     leaves the outcome open (see callError).
 //   - If the server rejects the auth token, the client gets a new one and repeats the call.
-//   - If a learner rejects a call, it is repeated when there is another endpoint.
+//   - If a learner or a starting member rejects a call, it is repeated at another endpoint.
 //
 // After each round over all endpoints, the client waits, twice as long each time. The number of
 // attempts is limited.
@@ -82,7 +82,8 @@ func (c *Client) judge(
 	if isMessage(err, rpctypes.ErrGRPCAuthOldRevision) {
 		return tryAgain // the certificate names the user: there is no token to refresh
 	}
-	if isMessage(err, rpctypes.ErrGRPCNotSupportedForLearner) && endpoints > 1 {
+	wrongMember := isMessage(err, rpctypes.ErrGRPCNotSupportedForLearner) || refusal.IsStarting(err)
+	if wrongMember && endpoints > 1 {
 		return tryAgain
 	}
 	repeat := mayRepeat(method, req)

@@ -14,7 +14,7 @@ import (
 
 const (
 	// clientsWaitWithin is how long clients wait for a member that has just started. After that
-	// they get an error with the reason, so that they can try another member.
+	// HTTP clients and cairn's client get the reason. Others wait on: see rpc.Server.Hold.
 	clientsWaitWithin = 5 * time.Second
 	// logReasonEvery is the time between two log lines about what a member waits for.
 	logReasonEvery = 5 * time.Second

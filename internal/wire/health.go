@@ -141,5 +141,8 @@ const (
 	RefusedHeader = "X-Cairn-Refused"
 )
 
+// StartingPrefix comes before what a starting member waits for.
+const StartingPrefix = refusal.StartingPrefix
+
 // HidesProgressKey is the metadata with which a client accepts progress for all its watchers.
 const HidesProgressKey = refusal.HidesProgressKey

@@ -20,8 +20,8 @@ const (
 // Protocols divides the connections of a Listener by their first bytes: HTTP/2 is for the gRPC
 // server, and the rest is HTTP/1. Both servers accept their connections from here.
 type Protocols struct {
-	// Ready delays gRPC connections until it is closed: a client that gets no answer yet tries
-	// another member. It may be nil.
+	// Ready delays gRPC connections until it is closed, so that no client notices a quick start.
+	// It may be nil.
 	Ready <-chan struct{}
 	// Pages, if it is set, answers the HTTP/2 streams that are not gRPC.
 	Pages *HTTPServer

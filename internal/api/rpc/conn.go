@@ -16,6 +16,8 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
+
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
 // conn is the connection of a client.
@@ -219,6 +221,7 @@ func (c *conn) handle(frame http2.Frame) error {
 		default:
 			return errProtocol // a gRPC client sends no trailers
 		}
+		c.held = false
 		c.request.begin(f.StreamEnded())
 		return c.headers(f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.ContinuationFrame:
@@ -333,6 +336,8 @@ func (c *conn) settings(f *http2.SettingsFrame) error {
 		case http2.SettingInitialWindowSize:
 			c.widened = c.widened || int64(s.Val) > c.streamWindow
 			c.streamWindow = int64(s.Val)
+		case refusal.EarlySetting:
+			c.held = c.held && s.Val != 1
 		case http2.SettingMaxHeaderListSize:
 			c.maxFields = int(min(s.Val, math.MaxInt32))
 		case http2.SettingHeaderTableSize:

@@ -24,6 +24,7 @@ type lifetime struct {
 	silence    *time.Timer    // calls checkSilence
 	stopping   *time.Timer    // takes the next step of a graceful stop
 	draining   bool           // the client has to leave this connection
+	receipt    receiptState   // see Server.Shutdown
 	leaving    bool           // all answers are written, and the client may close
 	closing    sync.WaitGroup // goroutines of interrupt
 	ended      bool           // no more frames are handled
@@ -89,6 +90,9 @@ func (c *conn) ping(f *http2.PingFrame) error {
 		if c.draining && f.Data == drainPing {
 			c.refuseNewCalls()
 		}
+		if f.Data == receiptPing {
+			c.takeReceipt()
+		}
 		return nil
 	}
 	c.acknowledge()
@@ -128,6 +132,8 @@ func (c *conn) acknowledge() {
 func (c *conn) checkSilence() {
 	cfg := &c.server.cfg
 	switch left := cfg.PingAfter - time.Since(c.heard); {
+	case c.held:
+		c.silence.Reset(cfg.PingAfter)
 	case c.heard.Before(c.pinged):
 		c.hangUp("no answer to a ping (--grpc-keepalive-timeout)")
 	case left > 0:
@@ -143,6 +149,9 @@ func (c *conn) checkSilence() {
 func (c *conn) drain() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.held && !c.ended {
+		c.interrupt()
+	}
 	if c.greeted && !c.draining && !c.ended {
 		c.announceStop()
 		c.callWorker()
@@ -155,6 +164,18 @@ func (c *conn) drain() {
 
 // ConnectionAge is the time since the handshake of the connection of this call.
 func (c *Call) ConnectionAge() time.Duration { return time.Since(c.conn.began) }
+
+// IsAlone reports whether the connection of this call has no other open call.
+func (c *Call) IsAlone() bool {
+	c.conn.mu.Lock()
+	defer c.conn.mu.Unlock()
+	for _, s := range c.conn.streams {
+		if s != (*stream)(c) {
+			return false
+		}
+	}
+	return true
+}
 
 // DrainIfOlder asks the client to make its next calls on a new connection, if that of this call has
 // at least the given age. It returns false if the connection is younger, or drains already.
@@ -186,7 +207,7 @@ func (c *conn) refuseNewCalls() {
 // leaveIfDrained ends a graceful stop when the last answer is written.
 func (c *conn) leaveIfDrained() {
 	if c.maxID <= c.lastID && len(c.streams) == 0 && !c.request.partial && !c.writing &&
-		!c.leaving && !c.ended {
+		!c.leaving && !c.ended && c.receipt == receiptNone {
 		c.leaving = true
 		c.stopping.Stop()
 		c.stopping = c.after(leaveWithin, c.interrupt)

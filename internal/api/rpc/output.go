@@ -29,6 +29,7 @@ type output struct {
 	streamWindow int64      // the same for a new stream
 	turns        streamList // streams with waiting messages and an open window
 
+	held    bool // see Server.Hold
 	writing bool // a goroutine writes, and goes on until nothing is left
 }
 
@@ -177,7 +178,9 @@ func (s *stream) takeTurn() {
 
 func (o *output) hasTurns() bool { return o.turns.first != nil && o.window > 0 }
 
-func (o *output) canWrite() bool { return !o.writing && (len(o.buf) > 0 || o.hasTurns()) }
+func (o *output) canWrite() bool {
+	return !o.writing && !o.held && (len(o.buf) > 0 || o.hasTurns())
+}
 
 // hasMuchOutput reports whether a write would gain little by waiting for more.
 func (o *output) hasMuchOutput() bool { return len(o.buf) >= maxFrameBytes || o.hasTurns() }

@@ -38,6 +38,9 @@ func (s *stream) writeStatus() {
 	} else {
 		s.writeTrailers()
 	}
+	if c.server.wantsReceipts.Load() && s.isUnary() {
+		c.askForReceipt()
+	}
 	if s.clientDone {
 		c.closeStream(s)
 	} else {

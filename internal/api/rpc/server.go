@@ -65,11 +65,13 @@ type Server struct {
 	pages    atomic.Int64 // see maxPages
 
 	reportingConns atomic.Int64 // those that have a part of Pools.Unreserved
+	wantsReceipts  atomic.Bool  // Shutdown has begun
 	closings       logging.Repeated
 	refusals       logging.Repeated
 
 	mu        sync.Mutex // guards the fields below
 	stopped   bool
+	holds     bool // see Hold
 	listeners map[net.Listener]struct{}
 	conns     map[*conn]struct{}
 }
@@ -179,6 +181,7 @@ func (s *Server) unlessStopped(f func()) bool {
 
 func (s *Server) start(c *conn) {
 	s.conns[c] = struct{}{}
+	c.held = s.holds
 	s.readers.Go(func() {
 		limitUnsent(c.socket)
 		c.serve(context.Background())

@@ -154,6 +154,26 @@ func (s *service) checkReady() error {
 	return nil
 }
 
+// outwaitsStart keeps a call that a starting member has refused, as etcd would, and reports whether
+// the member serves now. Only a client that does not wait for the handshake makes such a call. One
+// that retries gets the error at once, and so does a proxy, which may have other members.
+func (g *interceptor) outwaitsStart(ctx context.Context, err error) bool {
+	_, refused := err.(notReady)
+	if !refused || g.cfg.Waiting == nil || retries(ctx) || viaHTTPProxy(ctx) {
+		return false
+	}
+
+	err = g.runEndable(ctx, false, func(ctx context.Context) error {
+		select {
+		case <-g.started:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
+	return err == nil
+}
+
 func (s *service) checkLearner() error {
 	if me, ok := s.View().Cluster.Member(s.MemberID()); ok && me.IsLearner {
 		return wire.ErrNotSupportedForLearner

@@ -36,6 +36,7 @@ type interceptor struct {
 	reconnected refusedCalls  // see askToReconnect
 	tokens      refusedCalls  // see hasNewToken
 	keptAway    refusedCalls  // hosts; see keepAway
+	started     chan struct{} // closed by Server.SetReady
 	movable     *movableStreams
 	// expectsUsers is set by Server.ExpectUsers.
 	expectsUsers bool
@@ -100,6 +101,9 @@ func (g *interceptor) begin(ctx context.Context, req any, info *grpc.UnaryServer
 		ctx = access.NewCall(ctx)
 	}
 	resp, err := g.handleOrRedirect(ctx, &call, handler)
+	if g.outwaitsStart(ctx, err) {
+		resp, err = g.handleOrRedirect(ctx, &call, handler)
+	}
 	if w, ok := resp.(*pendingWrite); ok {
 		w.call = call
 		return w, nil
@@ -176,6 +180,9 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 	}
 	err := g.redirectStream(call, info.FullMethod)
 	if err == nil {
+		err = g.admit(call, info.FullMethod, m)
+	}
+	if g.outwaitsStart(call, err) {
 		err = g.admit(call, info.FullMethod, m)
 	}
 	if err == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/maphash"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -253,13 +254,24 @@ func (g *interceptor) afterTimeout(ctx context.Context) {
 // client has come back since this member fell sick, its host gets only a few more tries.
 func (g *interceptor) askToReconnect(ctx context.Context) {
 	call := rpc.CallOf(ctx)
-	if call == nil || call.DrainIfOlder(min(g.RequestTimeout(), g.movable.sickFor())) {
+	if call == nil || (!followsGoAway(ctx) && !call.IsAlone()) {
+		return
+	}
+	if call.DrainIfOlder(min(g.RequestTimeout(), g.movable.sickFor())) {
 		return
 	}
 	key := callKey{host: hostOf(ctx)}
 	if n := g.reconnected.get(key).count; n < moreReconnects && call.DrainIfOlder(0) {
 		g.reconnected.set(key, n+1)
 	}
+}
+
+// followsGoAway reports whether a client has one of gRPC's own libraries, which connect again at
+// once. Others, such as tonic, do so only when the connection closes. While a watch keeps it open,
+// their next call fails, however much later it comes.
+func followsGoAway(ctx context.Context) bool {
+	agent := rpc.Metadata(ctx, "user-agent")
+	return retries(ctx) || (len(agent) > 0 && strings.Contains(agent[0], "grpc-"))
 }
 
 // await waits for a change. It returns false if the time or the context ends first.
@@ -279,5 +291,5 @@ type notReady string
 func (e notReady) Error() string { return e.GRPCStatus().Err().Error() }
 
 func (e notReady) GRPCStatus() *status.Status {
-	return status.New(codes.Unavailable, "cairn: this member does not serve clients yet: "+string(e))
+	return status.New(codes.Unavailable, wire.StartingPrefix+string(e))
 }

@@ -116,8 +116,12 @@ func New(b Backend, cfg Config) *Server {
 		reconnected: refusedCalls{forget: forgetReconnects},
 		tokens:      refusedCalls{forget: forgetReconnects},
 		keptAway:    refusedCalls{forget: stayAway},
+		started:     make(chan struct{}),
 		listings:    make(chan struct{}, cfg.Memory.Listings())}
 	s.Server = newTransport(&cfg, s.interceptor)
+	if cfg.Waiting != nil {
+		s.Hold()
+	}
 	kv, leases, watches := &kvServer{c}, &leaseServer{service: c, Leases: b}, &watchServer{c}
 	s.RegisterService(kvDesc(kv), nil)
 	s.RegisterService(
@@ -161,8 +165,13 @@ func (s *Server) Allow(ctx context.Context, count func(*access.Cost)) error {
 	return s.interceptor.charge(ctx, count)
 }
 
-// SetReady reports the member as serving to clients that watch its health.
-func (s *Server) SetReady() { s.publishHealth() }
+// SetReady lets the connections and calls go on that wait for the start, and reports the member as
+// serving to clients that watch its health. Call it once.
+func (s *Server) SetReady() {
+	s.publishHealth()
+	close(s.interceptor.started)
+	s.Release()
+}
 
 // EndStreams ends the calls that have no limit in time: watches, keep-alives, and calls that wait
 // for a lock. Their clients learn that the server stops, and go to another member. Other calls go
@@ -172,29 +181,10 @@ func (s *Server) EndStreams() {
 	s.interceptor.open.close(wire.ErrStopped)
 }
 
-// graceForStreams is the time that ended streams have to tell their clients. Some clients do not
-// read.
-const graceForStreams = 500 * time.Millisecond
-
 // Shutdown ends streams, waits for other calls until the context ends, and stops the server.
 func (s *Server) Shutdown(ctx context.Context) {
 	s.EndStreams()
-	done := make(chan struct{})
-	go func() { s.GracefulStop(); close(done) }()
-	ticker := time.NewTicker(graceForStreams)
-	defer ticker.Stop()
-	for waiting := true; waiting; {
-		select {
-		case <-done:
-			waiting = false
-		case <-ticker.C:
-			waiting = s.interceptor.busy.Load() > 0
-		case <-ctx.Done():
-			waiting = false
-		}
-	}
-	s.Stop()
-	<-done
+	s.Server.Shutdown(ctx, func() bool { return s.interceptor.busy.Load() > 0 })
 	close(s.quit)
 	s.following.Wait()
 	s.interceptor.pinnedViews.close()

@@ -9,16 +9,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// A member that waits for the others reports that: over HTTP at once, to gRPC clients after a short
-// time, and in its log.
+// A member that waits for the others reports that: over HTTP at once, to cairn's client after a
+// short time, and in its log.
 func TestAMemberWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	g := &process.Group{T: t}
@@ -57,10 +57,13 @@ func TestAMemberWithoutAMajority(t *testing.T) {
 	require.Contains(t, body, `"etcdcluster":"not_decided"`)
 	code, _ = ask("/livez")
 	require.Equal(t, http.StatusOK, code, "a restart of this member would not help")
-	_, err := g.Connect(one).Get(testtime.Context(t), "k")
+	own, err := client.New(client.Config{Endpoints: []string{one.URL()}, MaxUnaryRetries: 1})
+	require.NoError(t, err)
+	defer func() { _ = own.Close() }()
+	_, err = own.Get(testtime.Context(t), "k")
 	require.Equal(t, codes.Unavailable, status.Code(err), "%v", err)
 	require.ErrorContains(t, err, why)
-	_, err = g.Connect(one).Get(testtime.Context(t), "k", clientv3.WithSerializable())
+	_, err = own.Get(testtime.Context(t), "k", client.WithSerializable())
 	require.NoError(t, err)
 	testtime.Until(t, "the reason in the log", func() bool {
 		return strings.Contains(one.Out.String(), "this member does not serve clients yet") &&

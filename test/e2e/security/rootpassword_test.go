@@ -13,9 +13,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -31,14 +30,15 @@ func withRootPassword(c *clientv3.Config) { c.Username, c.Password = "root", roo
 // readLocally needs no quorum. It has no user, and does not retry.
 func readLocally(t *testing.T, m *process.Member) error {
 	t.Helper()
-	conn, err := grpc.NewClient(m.Client, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	// A starting member answers only cairn's client.
+	conn, err := client.New(client.Config{Endpoints: []string{m.Client}, MaxUnaryRetries: 1})
 	require.NoError(t, err)
 	defer func() { _ = conn.Close() }()
 	q := &pb.RangeRequest{
 		Key:          []byte("secret"),
 		Serializable: true,
 	}
-	_, err = pb.NewKVClient(conn).Range(testtime.Context(t), q, grpc.WaitForReady(true))
+	_, err = client.RetryKVClient(conn).Range(testtime.Context(t), q)
 	return rpctypes.Error(err)
 }
 
