@@ -1,0 +1,3 @@
+// Package states compares what clients get from cairn and from etcd while one member of three
+// starts, stops or cannot serve. A row fails if cairn loses a kind of call that etcd serves.
+package states
