@@ -98,7 +98,7 @@ func (s *scene) limitOf(c cell) time.Duration {
 
 // try makes a call, and notes its outcome.
 func (s *scene) try(c cell, call caller, k callKind, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(s.ctx, limit)
+	ctx, cancel := context.WithTimeout(s.ctx, limit) // real time: see limitOf
 	defer cancel()
 	err := call(ctx, k)
 

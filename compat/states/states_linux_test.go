@@ -69,7 +69,7 @@ func (s *scene) launch(flags ...string) {
 		}
 		return conn.Close()
 	})
-	time.Sleep(settle)
+	time.Sleep(settle) // real time: the state has to last at least so long
 }
 
 // heal ends the faults of the network, and waits until the member takes a write.
@@ -126,9 +126,9 @@ func startsWithoutQuorum(s *scene) {
 
 func isCutOff(s *scene) {
 	s.cut()
-	time.Sleep(settle)
+	time.Sleep(settle) // real time: the state has to last at least so long
 	s.probe("cut off")
-	time.Sleep(settle) // the calls also time out on the member
+	time.Sleep(settle) // real time: the calls also time out on the member
 	s.heal()
 	s.probe("just recovered")
 }
@@ -186,7 +186,10 @@ func isCorrupt(s *scene) {
 	_, err := pb.NewMaintenanceClient(s.admin.ActiveConnection()).Alarm(s.ctx, &pb.AlarmRequest{
 		Action: pb.AlarmRequest_ACTIVATE, MemberID: s.id, Alarm: pb.AlarmType_CORRUPT})
 	require.NoError(s.t, err)
-	time.Sleep(time.Second)
+	testtime.Until(s.t, "the alarm on the member", func() bool {
+		status := s.Status(s.member)
+		return status != nil && len(status.Errors) > 0
+	})
 	s.probe("corrupt")
 }
 
@@ -208,16 +211,16 @@ func stops(s *scene) {
 			require.NoError(s.t, call(s.ctx, kinds["get"]))
 			open.Go(func() {
 				<-begin
-				_ = s.try(cell{phase, client, "call"}, call, k, 30*time.Second)
+				_ = s.try(cell{phase, client, "call"}, call, k, testtime.Patience)
 			})
 		}
 		return func() { close(begin) }
 	}
 	stop := func(begin, resume func()) {
 		begin()
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // real time: after a longer sleep, the calls are in a later phase
 		s.member.Signal(syscall.SIGTERM)
-		time.Sleep(1500 * time.Millisecond)
+		time.Sleep(1500 * time.Millisecond) // real time: the length of the fault
 		resume()
 		open.Wait()
 		s.member.Kill() // etcd would wait for the open watches

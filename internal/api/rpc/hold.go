@@ -1,7 +1,7 @@
 package rpc
 
 // The load balancer of a gRPC client uses a connection as soon as the server has sent its settings.
-// So a server that cannot serve yet sends nothing. It still reads, and notices a client that leaves.
+// So a server that cannot serve yet sends nothing. It still reads, to notice who leaves.
 
 // Hold lets new connections wait for their first byte, until Release. It does not hold a client
 // that sends refusal.EarlySetting. Nor does it hold one that sends a request without waiting, such
