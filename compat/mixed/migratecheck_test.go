@@ -57,7 +57,7 @@ func TestTheCheckComparesASnapshot(t *testing.T) {
 	}
 }
 
-func TestTheCheckSaysThatItMayNotTakeASnapshot(t *testing.T) {
+func TestTheCheckFailsIfItMayNotCompare(t *testing.T) {
 	t.Parallel()
 	x := start(t, etcdProgram)
 	users := pb.NewAuthClient(x.conns[0])
@@ -69,8 +69,8 @@ func TestTheCheckSaysThatItMayNotTakeASnapshot(t *testing.T) {
 	require.NoError(t, err)
 	_, err = users.AuthEnable(x.ctx(), &pb.AuthEnableRequest{})
 	require.NoError(t, err)
-	out := x.checkMove("--user", "reader:pw")
-	require.Contains(t, out, "has not compared the data: only a user with the role root")
+	out := x.fails("migrate cluster --check --user reader:pw", x.members...)
+	require.Contains(t, out, "only a user with the role root may compare")
 	require.NotContains(t, out, "The move is possible")
 	require.Contains(t, x.checkMove("--user", "root:pw"), "with 0 keys, 2 users and 0 roles")
 }

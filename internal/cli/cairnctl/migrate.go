@@ -87,11 +87,7 @@ func (m *migration) run() error {
 	// A new member copies the leader, so a difference between the etcds has to show before that.
 	// And an earlier run may have ended before its comparison.
 	err := m.sameData(m.compareAll)
-	changesNothing := m.checkOnly || len(old) == 0
 	switch {
-	case errors.Is(err, errNeedsRoot) && changesNothing:
-		m.say("The check has found no obstacle, but it has not compared the data: %v.", err)
-		return nil
 	case err != nil:
 		return err
 	case len(old) == 0:
