@@ -80,10 +80,19 @@ func (c *Client) Digest(
 		}
 	}
 	sum, err := strconv.ParseUint(string(a.body), 10, 32)
+	d = parseKeyspace(a.head.Get(headerKeyspace), index)
 	d.Tables = uint32(sum)
-	_, unknown := fmt.Sscanf(a.head.Get(headerKeyspace), keyspaceForm, &d.Since, &d.Keyspace)
-	d.HasKeyspace = unknown == nil && d.Since <= index
 	return d, err
+}
+
+// parseKeyspace accepts only what DigestHandler writes: a part of a number would accuse a member.
+func parseKeyspace(header string, index uint64) digest.Report {
+	d := digest.Report{HasKeyspace: true}
+	_, err := fmt.Sscanf(header, keyspaceForm, &d.Since, &d.Keyspace)
+	if err != nil || d.Since > index || header != fmt.Sprintf(keyspaceForm, d.Since, d.Keyspace) {
+		return digest.Report{}
+	}
+	return d
 }
 
 // CatchUp returns when a member has applied all entries that were committed before the call. The

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -45,4 +46,19 @@ func TestADigestOfAnotherVersionHasNoKeyspace(t *testing.T) {
 			require.Equal(t, want, d.HasKeyspace, header)
 		})
 	}
+}
+
+func FuzzKeyspaceHeader(f *testing.F) {
+	for _, header := range []string{"1 4 8", "1 4 8x7", "1 10 8", "2 4 8"} {
+		f.Add(header, uint64(9))
+	}
+	f.Fuzz(func(t *testing.T, header string, index uint64) {
+		d := parseKeyspace(header, index)
+		if !d.HasKeyspace {
+			require.Zero(t, d)
+			return
+		}
+		require.Equal(t, header, fmt.Sprint(1, d.Since, d.Keyspace))
+		require.LessOrEqual(t, d.Since, index)
+	})
 }
