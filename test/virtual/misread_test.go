@@ -26,9 +26,8 @@ func (r *run) misreadLastPut() {
 		return !m.Serves()
 	})
 	odd, sound := serving[r.misreader], serving[(r.misreader+1)%len(serving)]
-	k := r.c.Etcd(odd.URL()) // a corrupt member takes no login
 	misreadPut(r.t, r.c, odd, sound, r.misreads)
-	heal(r.t, k)
+	heal(r.t, r.c.Etcd(odd.URL()))
 }
 
 // misreadPut has a member skip or alter a put, and waits for the alarm.

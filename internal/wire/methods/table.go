@@ -65,7 +65,8 @@ var services = map[string][]Method{
 	},
 	"etcdserverpb.Auth": {
 		{"AuthStatus", Anyone, Unlimited, LogRead, Unary, Read, OneStep, Voter},
-		{"Authenticate", Anyone, Unlimited, LogAdmin, Unary, ReadOnce, OneStep, Voter},
+		// An administrator has to log in at a corrupt member to heal it.
+		{"Authenticate", Anyone, Unlimited, LogAdmin, Unary, ReadOnce, OneStep, anyVoter},
 		{"AuthEnable", Administrator, Unlimited, LogAdmin, Unary, Change, OneStep, Voter},
 		{"AuthDisable", Administrator, Unlimited, LogAdmin, Unary, Change, OneStep, Voter},
 		{"UserGet", Owner, Unlimited, LogRead, Listing, Read, OneStep, Voter},
