@@ -47,6 +47,10 @@ func (r *Replica) CompareData(now time.Duration, t *Ticket) {
 // setView takes the next state.
 func (r *Replica) setView(next *machine.View) {
 	r.checker.AlarmsChanged(r.view.Alarms, next.Alarms)
+	if r.view.Corrupt(r.cfg.ID) && !integrity.Alarmed(next, r.cfg.ID) {
+		r.checker.Disarmed()
+		r.damage.alarmDue = r.damage.found
+	}
 	if next.BesideEtcd && !r.view.BesideEtcd {
 		r.event(&EtcdNoted{})
 	}

@@ -160,6 +160,7 @@ func (r *Replica) cutOff() error {
 func (r *Replica) status() Status {
 	verdict := r.judging.verdict.Verdict
 	verdict.Quarantined = r.quarantined() // also before the first Work
+	verdict.Unconfirmed = r.view.Corrupt(r.cfg.ID) && !r.checker.Cleared()
 	return Status{
 		Term:        r.node.Term(),
 		Leader:      r.leader,

@@ -22,9 +22,12 @@ type Verdict struct {
 	Health
 	// Slow is set if its log is steadily slower than those of a quorum. It keeps its clients.
 	Slow bool
-	// Quarantined is set if the cause is CauseCorrupt without an alarm, which would stop the etcd
-	// members of the cluster.
+	// Quarantined is set if the cause is CauseCorrupt without an alarm: that would stop the etcd
+	// members of the cluster, or an operator has ended it.
 	Quarantined bool
+	// Unconfirmed is set during an alarm that a quarantine would follow. A view shows the end of
+	// the alarm before the verdict does.
+	Unconfirmed bool
 }
 
 // Elsewhere says whether the clients of a sick member have a better place. It follows from what

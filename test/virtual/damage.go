@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 )
@@ -26,4 +28,17 @@ func (m *Member) ChangeValue(from, to string) {
 	}))
 	require.NotZero(t, batch.Len(), "no record has %q", from)
 	require.NoError(t, errors.Join(eng.Commit(batch), eng.Flush(), eng.Close()))
+}
+
+// StoreQuarantine makes a stopped member start in quarantine.
+func (m *Member) StoreQuarantine(id uint64) {
+	dir := datadir.Dir{FS: m.disk, Path: m.dir}
+	require.NoError(m.cluster.t, dir.SetQuarantined(cluster.ID(id), true))
+}
+
+// HasQuarantine reports whether the member has stored that its data are wrong.
+func (m *Member) HasQuarantine(id uint64) bool {
+	stored, err := datadir.Dir{FS: m.disk, Path: m.dir}.Quarantined(cluster.ID(id))
+	require.NoError(m.cluster.t, err)
+	return stored
 }

@@ -186,10 +186,13 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     "etcd 成员不受影响。请压缩，或调高 --quota-backend-bytes 或 --memory-limit 后重启该成员。",
   ],
   "not-compared": () => ["连续多次未能参与比较，无法确定其数据是否正确", "请检查它的日志和 peer URL，并手动比较。"],
-  quarantined: () => [
-    "数据已损坏，或与 etcd 成员不同，因此不再为客户端提供服务",
-    "其他成员不受影响。请不要继续迁移，并保留它的数据目录。所有成员都在运行时，移除它，再用空数据目录加入一个 etcd。",
-  ],
+  quarantined: (v) =>
+    v.cairns
+      ? ["在多数成员确认其数据之前，不为客户端提供服务", "它会自行比较。请启动已停止的成员，然后再次检查。"]
+      : [
+          "数据已损坏，或与 etcd 成员不同，因此不再为客户端提供服务",
+          "其他成员不受影响。请不要继续迁移，并保留它的数据目录。所有成员都在运行时，移除它，再用空数据目录加入一个 etcd。",
+        ],
   quota: (v) => [`数据库已用配额的 ${v.percent} %${history(v)}`, makeRoom(v)],
   "several-clusters": (v) => [`这些地址属于 ${v.count} 个不同的集群`, "请检查 --endpoints。"],
   "several-leaders": (v) => [`各成员报告的 Leader 不同：${v.leaders}`, "可能正在选主；如果持续存在，说明网络已分区。"],

@@ -8,8 +8,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// quarantined finds the voters that have taken themselves out of service, because an alarm would
-// have stopped the etcd members. The step alarms has explained those that have one.
+// quarantined finds the voters that have taken themselves out of service without an alarm. The step
+// alarms has explained those that have one.
 func (j *judge) quarantined() {
 	for _, r := range j.reports {
 		if !r.Damaged || !r.Health.Is(wire.CauseCorrupt) || j.hindered[r.Member] {
@@ -26,6 +26,14 @@ func (j *judge) quarantined() {
 				"all members run, remove it, and add an etcd with an empty data directory " +
 				"(docs/guide/from-etcd.md)",
 		}
+		if j.onlyCairnsAnswer() {
+			f.What = "serves no clients until a majority has confirmed its data"
+			f.Advice = "it compares them by itself. Start the members that are down, and ask again"
+			f.Values = values{"cairns": "true"}
+			j.add(f)
+			continue
+		}
+
 		sound := slices.IndexFunc(j.reports, func(o *survey.Report) bool {
 			return !o.Damaged && !o.Learner
 		})
@@ -36,4 +44,10 @@ func (j *judge) quarantined() {
 		}
 		j.add(f)
 	}
+}
+
+func (j *judge) onlyCairnsAnswer() bool {
+	return !slices.ContainsFunc(j.reports, func(r *survey.Report) bool {
+		return r.Server == survey.Etcd
+	})
 }

@@ -16,6 +16,7 @@ func TestAQuarantinedMemberIsRemovedOnlyWhileAllRun(t *testing.T) {
 		2: nil,
 	} {
 		visits := healthy()[:running]
+		visits[1].Report.Server = survey.Etcd
 		odd := visits[0].Report
 		odd.Damaged, odd.Health = true, &survey.Health{Cause: wire.CauseCorrupt.String()}
 		found := slices.DeleteFunc(Judge(visits, now), func(f Finding) bool {
@@ -24,4 +25,14 @@ func TestAQuarantinedMemberIsRemovedOnlyWhileAllRun(t *testing.T) {
 		require.Len(t, found, 1)
 		require.Equal(t, want, found[0].Commands)
 	}
+}
+
+func TestAQuarantineAmongCairnsNeedsNoEtcd(t *testing.T) {
+	visits := healthy()
+	odd := visits[0].Report
+	odd.Damaged, odd.Health = true, &survey.Health{Cause: wire.CauseCorrupt.String()}
+	found := Judge(visits, now)[0]
+	require.Equal(t, "quarantined", found.Code)
+	require.NotContains(t, found.What+found.Advice, "etcd")
+	require.Empty(t, found.Commands)
 }

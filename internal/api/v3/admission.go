@@ -94,8 +94,8 @@ func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics
 		}
 		return err
 	}
-	v := g.View()
-	corrupt := len(v.Alarms) > 0 && v.Corrupt(g.MemberID()) || g.cfg.Health.Verdict().Quarantined
+	v, verdict := g.View(), g.cfg.Health.Verdict()
+	corrupt := v.Corrupt(g.MemberID()) || verdict.Quarantined || verdict.Unconfirmed
 	if corrupt && !m.row.ServedBy.Has(methods.Corrupt) {
 		return wire.ErrCorrupt
 	}

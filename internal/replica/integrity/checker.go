@@ -64,6 +64,8 @@ type Checker struct {
 	postponed      bool // it has found a difference beside an etcd, and compares again after it
 	checking       bool // the members' present data are being compared
 
+	// cleared is set if a majority has confirmed this member's data since its last alarm began.
+	cleared bool
 	// openedAt is the revision with which the database came into use.
 	openedAt int64
 
@@ -122,6 +124,18 @@ func (c *Checker) AlarmsChanged(before, now []machine.Alarm) {
 	}
 	if c.differs && slices.Contains(now, alarmOf(c.cfg.ID)) {
 		c.differs = false // the alarm takes over
+	}
+	c.cleared = c.cleared && slices.Contains(before, alarmOf(c.cfg.ID))
+}
+
+// Cleared reports whether this member may serve as soon as its alarm ends.
+func (c *Checker) Cleared() bool { return c.cleared }
+
+// Disarmed tells that the alarm has ended which kept this member out of service. `alarm disarm`
+// ends all alarms and compares nothing, so a quarantine follows.
+func (c *Checker) Disarmed() {
+	if !c.cleared {
+		c.differs, c.startDone, c.postponed, c.nextStart = true, false, false, 0
 	}
 }
 

@@ -120,6 +120,9 @@ func (c *Checker) accuse(v verdict, own machine.KVHash) {
 		c.noteDifference(v, own.Rev)
 		return
 	}
+	if c.differs && v.unclear && !v.complete { // its own alarm lets the others go on
+		ids = []cluster.ID{c.cfg.ID}
+	}
 	for _, id := range ids {
 		if v.explained || Alarmed(c.Self().View, id) {
 			continue
@@ -215,8 +218,9 @@ func (c *Checker) concludeStart(own poll.Reply, v verdict) {
 	c.accuse(v, own.Hash)
 	if found && me.SparesEtcd() {
 		// Each further comparison has all voters read all their data. That is of use only if a
-		// missing voter may still decide a tie.
-		c.postponed = !v.unclear || v.complete || me.Guest()
+		// missing voter may still decide a tie, or confirm this member.
+		open := v.unclear || (c.differs && !slices.Contains(v.corrupt, c.cfg.ID))
+		c.postponed = !open || v.complete || me.Guest()
 		return
 	}
 	// Each try reads all data, so a tie with a corrupt member ends it, too.
@@ -287,7 +291,7 @@ func (c *Checker) Compare(now time.Duration, done func(error)) {
 		} else if err == nil && !c.confirms(own, v) {
 			err = ErrNotCompared
 		}
-		c.differs = c.differs && err != nil
+		c.differs, c.cleared = c.differs && err != nil, err == nil
 		done(err)
 	})
 }
