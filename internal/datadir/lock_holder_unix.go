@@ -22,7 +22,7 @@ func lockedByUser(fd int) bool {
 
 	var dir unix.Stat_t
 	err = unix.Fstat(fd, &dir)
-	return err == nil && (inheritsLock(&dir) || ancestorHasLock(&dir))
+	return err == nil && (inheritsLock(&dir) || ancestorHasLock(fd, &dir))
 }
 
 // inheritsLock looks for the descriptor that "flock DIR COMMAND" or a shell has passed on.
@@ -42,18 +42,37 @@ func inheritsLock(dir *unix.Stat_t) bool {
 }
 
 // ancestorHasLock is for sudo and "flock --close", which pass no descriptor on. Only Linux tells.
-func ancestorHasLock(dir *unix.Stat_t) bool {
+func ancestorHasLock(fd int, dir *unix.Stat_t) bool {
 	locks, _ := os.ReadFile("/proc/locks")
-	inode := fmt.Sprint(":", dir.Ino) // with btrfs, the device there is not that of Fstat
-	for line := range strings.Lines(string(locks)) {
+	return isAncestor(lockHolder(string(locks), nameInLocks(fd, dir)))
+}
+
+// lockHolder returns the process that has the exclusive lock of a file, or 0.
+func lockHolder(locks, name string) int {
+	for line := range strings.Lines(locks) {
 		var number, file string
 		var pid int
 		_, err := fmt.Sscanf(line, "%s FLOCK ADVISORY WRITE %d %s", &number, &pid, &file)
-		if err == nil && strings.HasSuffix(file, inode) && isAncestor(pid) {
-			return true
+		if err == nil && file == name {
+			return pid
 		}
 	}
-	return false
+	return 0
+}
+
+// nameInLocks returns how /proc/locks names an open file, or "". The inode is not enough: the roots
+// of two volumes have the same one. The device is that of the mount. With btrfs, Fstat has another.
+func nameInLocks(fd int, file *unix.Stat_t) string {
+	own := procNumber(fmt.Sprint("/proc/self/fdinfo/", fd), "mnt_id")
+	mounts, _ := os.ReadFile("/proc/self/mountinfo")
+	for line := range strings.Lines(string(mounts)) {
+		var id, parent, major, minor int
+		_, err := fmt.Sscanf(line, "%d %d %d:%d", &id, &parent, &major, &minor)
+		if err == nil && id == own {
+			return fmt.Sprintf("%02x:%02x:%d", major, minor, file.Ino)
+		}
+	}
+	return ""
 }
 
 func isAncestor(pid int) bool {
@@ -66,9 +85,12 @@ func isAncestor(pid int) bool {
 }
 
 // parentOf returns 0 if the parent is not known.
-func parentOf(pid int) (parent int) {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	_, rest, _ := strings.Cut(string(status), "\nPPid:")
-	_, _ = fmt.Sscan(rest, &parent)
-	return parent
+func parentOf(pid int) int { return procNumber(fmt.Sprintf("/proc/%d/status", pid), "PPid") }
+
+// procNumber returns a field of a file in /proc, or 0.
+func procNumber(path, field string) (n int) {
+	text, _ := os.ReadFile(path)
+	_, rest, _ := strings.Cut(string(text), "\n"+field+":")
+	_, _ = fmt.Sscan(rest, &n)
+	return n
 }
