@@ -76,3 +76,20 @@ func TestOnlyTheWitnessOfACloneIsIgnored(t *testing.T) {
 	require.False(t, own.isClonedFor(witness(3, 1, "x")), "a twin in the own history")
 	require.False(t, own.isClonedFor(witness(0, 2, "x")), "the listed member itself")
 }
+
+func TestALearnerIsNoWitnessOfAQuorum(t *testing.T) {
+	claim := removalClaim{witnesses: []cluster.ID{2, 4},
+		members: []cluster.Member{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4, IsLearner: true}}}
+	require.False(t, claim.witnessesAreQuorum())
+}
+
+func TestARecoveryOfACloneDoesNotMakeItASurvivor(t *testing.T) {
+	pair := func(own, other string) []cluster.Member {
+		return []cluster.Member{{ID: 1, PeerURLs: []string{own}},
+			{ID: 2, PeerURLs: []string{other}}}
+	}
+	first := droppedURLs(nil, pair("a", "b"), 1)
+	require.Equal(t, []string{"a", "b"}, first)
+	require.Equal(t, []string{"a", "b", "y"}, droppedURLs(first, pair("x", "y"), 1))
+	require.Equal(t, []string{"a", "b", "c"}, droppedURLs(first, pair("a", "c"), 1))
+}

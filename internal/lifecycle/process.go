@@ -139,13 +139,20 @@ func (p *Process) noteDropped(start *Start, read *wal.Recovered, v *machine.View
 	if err != nil || !p.Config.Autopilot.Enabled {
 		return err
 	}
-	start.Dropped, _ = p.Config.Dir().Dropped() // a damaged file must not stop a recovery
+	earlier, _ := p.Config.Dir().Dropped() // a damaged file must not stop a recovery
+	start.Dropped = droppedURLs(earlier, members, start.Cluster.Me.ID)
+	return p.Config.Dir().SaveDropped(start.Dropped)
+}
+
+// droppedURLs adds the addresses of a recovery to those of earlier ones. The survivor's own address
+// shows later that it has stayed in its place, which a clone has not. So only the first recovery
+// notes it: the new address of a clone must not stand beside those of production.
+func droppedURLs(urls []string, members []cluster.Member, survivor cluster.ID) []string {
+	isFirst := len(urls) == 0 && len(members) > 1
 	for _, m := range members {
-		// Its own address shows later that it has stayed in its place, which a clone has not. A
-		// repeated force removes nobody, and must not note the new address of a clone.
-		if m.ID != start.Cluster.Me.ID || len(members) > 1 {
-			start.Dropped = append(start.Dropped, m.PeerURLs...)
+		if m.ID != survivor || isFirst {
+			urls = append(urls, m.PeerURLs...)
 		}
 	}
-	return p.Config.Dir().SaveDropped(start.Dropped)
+	return urls
 }

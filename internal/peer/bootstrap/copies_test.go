@@ -45,7 +45,7 @@ func TestWhichForcedClusterAJoinerFollows(t *testing.T) {
 	}{
 		"a clone":                   {dropped: []string{"b", "c"}},
 		"a clone of release 0.7.0":  {},
-		"a recovery of a clone":     {dropped: []string{"x", "y"}},
+		"a recovery of a clone":     {dropped: []string{"a", "b", "c", "y"}},
 		"a survivor in its place":   {dropped: []string{"b", "c", "x"}, follows: true},
 		"a member that it has seen": {memory: []string{"x"}, follows: true},
 		"the operator has named it": {join: []string{"x"}, follows: true},
