@@ -46,3 +46,16 @@ func TestNotesFile(t *testing.T) {
 		require.Zero(t, got)
 	}
 }
+
+func TestNotesWithTheLimitOfTheIndex(t *testing.T) {
+	fixture, err := os.ReadFile("testdata/notes-1-index")
+	require.NoError(t, err)
+	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
+	require.NoError(t, d.now().Create())
+	require.NoError(t, vfs.WriteFile(d.FS, filepath.Join(d.now().Home, notesFile), fixture))
+
+	got, err := d.Notes(7)
+	require.NoError(t, err)
+	require.Equal(t, notes.Notes{RaisedNoSpace: true, ReachedIndexLimit: 64 << 20}, got)
+	require.False(t, got.Equal(notes.Notes{RaisedNoSpace: true}), "a new limit has to be saved")
+}
