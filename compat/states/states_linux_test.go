@@ -203,22 +203,29 @@ func hidesCorruptData(c cell, err error) bool {
 func stops(s *scene) {
 	require.NoError(s.t, errorOf(s.admin.Put(s.ctx, "large", largeValue)))
 	var open sync.WaitGroup
-	// prepare connects the clients, and returns the function that begins their calls.
+	// prepare connects the clients. Its result begins their calls, and waits until the value of
+	// each one is on the link.
 	prepare := func(phase string, link *relay.Link, k callKind) func() {
 		addr, begin := link.Listen(s.t, s.member.Client), make(chan struct{})
+		var underWay sync.WaitGroup
 		for client, connect := range clients {
-			call := connect(s.t, addr)
+			underWay.Add(1)
+			seen := sync.OnceFunc(underWay.Done)
+			call := connect(s.t, tapValues(s.t, addr, seen))
 			require.NoError(s.t, call(s.ctx, kinds["get"]))
 			open.Go(func() {
+				defer seen()
 				<-begin
 				_ = s.try(cell{phase, client, "call"}, call, k, testtime.Patience)
 			})
 		}
-		return func() { close(begin) }
+		return func() {
+			close(begin)
+			underWay.Wait()
+		}
 	}
 	stop := func(begin, resume func()) {
 		begin()
-		time.Sleep(time.Second) // real time: after a longer sleep, the calls are in a later phase
 		s.member.Signal(syscall.SIGTERM)
 		time.Sleep(1500 * time.Millisecond) // real time: the length of the fault
 		resume()
@@ -227,8 +234,9 @@ func stops(s *scene) {
 		s.member.Start()
 	}
 
+	smallPut := putKind("small", largeValue[:100])
 	paused := new(relay.Link)
-	begin := prepare("on its way", paused, kinds["put"])
+	begin := prepare("on its way", paused, smallPut)
 	paused.Pause()
 	stop(begin, paused.Mend)
 
@@ -243,7 +251,7 @@ func stops(s *scene) {
 			m.Signal(signal)
 		}
 	}
-	begin = prepare("in the handler", new(relay.Link), kinds["put"])
+	begin = prepare("in the handler", new(relay.Link), smallPut)
 	signalOthers(syscall.SIGSTOP)
 	stop(begin, func() { signalOthers(syscall.SIGCONT) })
 }
