@@ -104,6 +104,7 @@ func (g *interceptor) begin(ctx context.Context, req any, info *grpc.UnaryServer
 	if g.outwaitsStart(ctx, err) {
 		resp, err = g.handleOrRedirect(ctx, &call, handler)
 	}
+	err = g.leadPastLearner(ctx, info.FullMethod, err)
 	if w, ok := resp.(*pendingWrite); ok {
 		w.call = call
 		return w, nil
@@ -185,6 +186,7 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 	if g.outwaitsStart(call, err) {
 		err = g.admit(call, info.FullMethod, m)
 	}
+	err = g.leadPastLearner(call, info.FullMethod, err)
 	if err == nil {
 		err = g.access.Check(call, m.row.Permission)
 	}
