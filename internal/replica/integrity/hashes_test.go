@@ -97,3 +97,12 @@ func TestBothHashesOfARaisedRevisionMatch(t *testing.T) {
 	v := c.judge(own, []poll.Reply{reply(2, 0b110), reply(3, 0b101), reply(4, 0b111)})
 	require.Equal(t, []cluster.ID{4}, v.corrupt)
 }
+
+// A database that lacks the last writes has the right hash at the revision of its start.
+func TestAHashAtTheRevisionOfTheStartProvesNothingUnderWrites(t *testing.T) {
+	for written, want := range map[bool]error{false: ErrNotCompared, true: nil} {
+		replies := []poll.Reply{{Newest: poll.Higher}}
+		revisionFacts{written: written}.weigh(replies)
+		require.Equal(t, poll.Reply{Err: want}, replies[0])
+	}
+}

@@ -49,3 +49,18 @@ func TestAQuarantineWaitsForTheVotersThatMayConfirm(t *testing.T) {
 	respond(c, time.Hour, [3]uint32{7, 7, 8})
 	require.False(t, c.Differs())
 }
+
+func TestATieWithACorruptMemberRaisesNoAlarm(t *testing.T) {
+	c, me := amongCairns(t) // a proposal fails the test
+	me.Peers, me.View.Alarms = nil, []machine.Alarm{alarmOf(2)}
+	c.CompareAtStart(0)
+	require.Equal(t, 3, respond(c, 0, [3]uint32{7, 8, down}))
+}
+
+func TestASnapshotEndsNoQuarantineForDamage(t *testing.T) {
+	for _, quarantined := range []bool{false, true} {
+		c, _ := besideEtcd(t, Config{})
+		c.Replaced(quarantined)
+		require.Equal(t, quarantined, c.Differs())
+	}
+}

@@ -145,3 +145,12 @@ func TestTheDigestOfTheKeyspaceIsFixed(t *testing.T) {
 		require.Equal(t, uint32(0xe141ef68), report.Keyspace)
 	}
 }
+
+func TestTheListsOfCompactionsHaveOneBound(t *testing.T) {
+	var past pastCompactions
+	for range 3 {
+		past = past.with(pastCompaction{listed: true, removed: make([]mvcc.Removed, 4)}, 8)
+	}
+	require.Zero(t, past[0])
+	require.Len(t, past[1].removed, 4)
+}
