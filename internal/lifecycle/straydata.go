@@ -26,16 +26,19 @@ func findStrayData(cfg *config.Config, log *slog.Logger) error {
 		fs = vfs.OS()
 	}
 	advice := fmt.Sprintf("To use them, set --data-dir or ETCD_DATA_DIR to that directory. For "+
-		"an empty cluster in %s, move them away", own)
+		"an empty cluster in %s, move them away. If an etcd still uses them, give this member "+
+		"another directory, with an absolute path", own)
 
 	for _, dir := range strayPlaces(cfg) {
 		found, err := datadir.Dir{FS: fs, Path: dir}.Scan()
 		parent, probe := filepath.Dir(dir), layout.NewProbe(fs)
 		switch {
-		case err == nil && found.HasEtcd:
+		case err == nil && !found.HasEtcd:
+		case dir == debianEtcdData: // that etcd may run beside this member
+			log.Warn("this member does not use the data that an etcd may have here", "path", dir)
+		case err == nil:
 			return fmt.Errorf("this member has no data, but %s has those of an etcd. %s",
 				dir, advice)
-		case err == nil:
 		case parent == own, probe.IsVolume(dir), isOwnVolume(probe, parent):
 			return fmt.Errorf("this member has no data, but %s may have those of an etcd (%w). "+
 				"Give them to this user. %s", dir, err, advice)

@@ -6,11 +6,14 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 func strayDataHere() error {
@@ -62,4 +65,19 @@ func TestStrayDataStopNoJoin(t *testing.T) {
 		_, err := Decide(Facts{StrayData: io.EOF, Cluster: &reply})
 		require.ErrorIs(t, err, want)
 	}
+}
+
+func TestAMemberStartsBesideDebiansEtcd(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the package is for Linux")
+	}
+	fs, snap := vfstest.NewMemory(), debianEtcdData+"/member/snap"
+	require.NoError(t, fs.MkdirAll(snap, 0o700))
+	require.NoError(t, vfs.ReplaceFile(fs, snap+"/db", nil))
+	cfg := &config.Config{Name: "m1", DataDir: packageData}
+	cfg.SetEnv(config.Env{FS: fs})
+
+	var log strings.Builder
+	require.NoError(t, findStrayData(cfg, slog.New(slog.NewTextHandler(&log, nil))))
+	require.Contains(t, log.String(), debianEtcdData)
 }
