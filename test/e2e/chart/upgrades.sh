@@ -169,6 +169,18 @@ refused "$name" ETCD_NAME
 accepted --set "$name,updateStrategy.rollingUpdate.partition=3"
 query StatefulSet '.[0]' >"$installed"
 accepted --set "$name,updateStrategy.rollingUpdate.partition=0"
+
+step "a release of 0.7.0 with a variable twice needs two upgrades only to change a variable"
+rm "$installed"
+accepted
+query StatefulSet "$variables"' += [{name: "ETCD_NAME", value: "own"}] | .[0] | del(.metadata.annotations)' >"$installed"
+for upgrade in first next; do
+	accepted --set "$name"
+	same "$(query StatefulSet "$variables")" "$(jq -cs "$variables" "$installed")" "the variables of the $upgrade upgrade"
+	query StatefulSet '.[0]' >"$installed"
+done
+refused "$name,logLevel=warn" partition=3
+refused updateStrategy.type=OnDelete partition=3 rollingUpdate=null
 install_bitnami
 
 step "the move overrides no variable of a ConfigMap"

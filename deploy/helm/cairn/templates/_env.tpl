@@ -95,11 +95,47 @@
 {{- end }}
 {{- end -}}
 
-{{/* All variables of a member's container. Those of the user win. */}}
-{{- define "cairn.containerEnv" -}}
+{{/* All variables of a member's container. A name may appear twice. */}}
+{{- define "cairn.listedEnv" -}}
 {{- $endpoint := printf "%s://localhost:%v" (include "cairn.clientScheme" .) .Values.containerPorts.client -}}
 {{- $forCommands := list (dict "name" "ETCDCTL_ENDPOINTS" "value" $endpoint) | toYaml -}}
-{{- include "cairn.joinEnv" (list (include "cairn.podEnv" .) (include "cairn.memberEnv" .) $forCommands (include "cairn.clientEnv" .) (include "cairn.extraEnv" .)) -}}
+{{- range list (include "cairn.podEnv" .) (include "cairn.memberEnv" .) $forCommands (include "cairn.clientEnv" .) (include "cairn.extraEnv" .) -}}
+{{- range fromYamlArray . }}
+- {{ toJson . }}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The same with each name once. The values of the user win. */}}
+{{- define "cairn.containerEnv" -}}
+{{- include "cairn.joinEnv" (list (include "cairn.listedEnv" .)) -}}
+{{- end -}}
+
+{{/*
+cairn.listedEnv, if it has a name twice, and the running release has the same variables. Helm then
+needs no patch for it, so an upgrade that changes no variable takes one step.
+*/}}
+{{- define "cairn.unchangedEnv" -}}
+{{- if and (include "cairn.doubledVariables" .) (not (include "cairn.replacesNoPod" .)) -}}
+{{- $running := list -}}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cairn.fullname" .)).spec.template.spec.containers -}}
+{{- if eq .name "etcd" }}{{ $running = .env }}{{ end -}}
+{{- end -}}
+{{- $listed := include "cairn.listedEnv" . -}}
+{{- if eq (include "cairn.comparableEnv" $running) (include "cairn.comparableEnv" (fromYamlArray $listed)) }}{{ $listed }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Prints a list of variables without what the API server changes: defaults, and the order of the names. */}}
+{{- define "cairn.comparableEnv" -}}
+{{- $byName := dict -}}
+{{- range . }}{{ $_ := set $byName .name (append (get $byName .name | default list) .) }}{{ end -}}
+{{- toJson $byName | replace `"apiVersion":"v1",` "" | replace `"divisor":"0",` "" | replace `,"value":""` "" -}}
+{{- end -}}
+
+{{- define "cairn.replacesNoPod" -}}
+{{- $strategy := .Values.updateStrategy | default dict -}}
+{{- if ge (int ($strategy.rollingUpdate).partition) (int .Values.replicaCount) }}yes{{ end -}}
 {{- end -}}
 
 {{/*

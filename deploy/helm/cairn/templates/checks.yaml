@@ -66,9 +66,9 @@ object. "lookup" finds nothing in "helm template": then only the members and the
 {{- end -}}
 
 {{- /* To delete one of two equal names, Helm's patch deletes both. The next upgrade adds one again. */ -}}
-{{- with and $want (include "cairn.doubledVariables" .) -}}
-{{- $strategy := $.Values.updateStrategy -}}
-{{- if and (ne $strategy.type "OnDelete") (lt (int ($strategy.rollingUpdate).partition) $want) -}}
-{{- fail (printf "both the old chart and extraEnvVars set%s, and Helm would drop both values. Run this upgrade twice: with --set updateStrategy.rollingUpdate.partition=%d, which replaces no pod, and then with 0 for that value" . $want) -}}
+{{- with include "cairn.doubledVariables" . -}}
+{{- if not (or (include "cairn.replacesNoPod" $) (include "cairn.unchangedEnv" $)) -}}
+{{- $second := eq (toString ($.Values.updateStrategy).type) "OnDelete" | ternary "--set updateStrategy.type=OnDelete,updateStrategy.rollingUpdate=null" "0 for the partition" -}}
+{{- fail (printf "both the old chart and extraEnvVars set%s, and Helm would drop both values. Run this upgrade twice: with --set updateStrategy.type=RollingUpdate,updateStrategy.rollingUpdate.partition=%d, which replaces no pod, and then with %s" . $want $second) -}}
 {{- end -}}
 {{- end -}}

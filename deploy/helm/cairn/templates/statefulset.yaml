@@ -1,7 +1,9 @@
 {{- /* Helm renders this file first. Other templates would fail on Bitnami's defaults without a hint. */ -}}
 {{- include "cairn.checkBitnami" . -}}
 {{- $inherited := include "cairn.inherited" . | fromJson -}}
-{{- $annotations := dict "cairn/unique-variables" "true" -}}
+{{- $unchangedEnv := include "cairn.unchangedEnv" . -}}
+{{- $annotations := dict -}}
+{{- if not $unchangedEnv }}{{ $_ := set $annotations "cairn/unique-variables" "true" }}{{ end -}}
 {{- with .Values.recoverFrom }}{{ $_ := set $annotations "cairn/recovered-from" . }}{{ end -}}
 {{- if $inherited }}{{ $_ := set $annotations "cairn/moved-from" "bitnami" }}{{ end -}}
 {{- $fullname := include "cairn.fullname" . -}}
@@ -147,7 +149,7 @@ spec:
           args: {{ toJson . }}
           {{- end }}
           env:
-            {{- include "cairn.containerEnv" . | indent 12 }}
+            {{- $unchangedEnv | default (include "cairn.containerEnv" .) | indent 12 }}
           ports:
             - name: client
               containerPort: {{ $ports.client }}
