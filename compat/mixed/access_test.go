@@ -39,15 +39,13 @@ func TestTheCheckKnowsWhoMayRead(t *testing.T) {
 	}
 }
 
-func TestBitnamisPasswordLeavesAUsedClusterOpen(t *testing.T) {
+func TestBitnamisPasswordLeavesTheClusterOfAnEtcdOpen(t *testing.T) {
 	t.Parallel()
 	x := begin(t, nil, cheapPasswords, etcdProgram, etcdProgram)
-	_, err := pb.NewKVClient(x.conns[0]).Put(x.ctx(), &pb.PutRequest{Key: []byte("k")})
-	require.NoError(t, err)
 	x.members[0].Env = []string{"CAIRN_DEFAULT_ETCD_DATA_DIR=unused", "ETCD_ROOT_PASSWORD=secret"}
 	x.takeOver(0)
 	for _, conn := range x.conns {
-		_, err = pb.NewKVClient(conn).Put(x.ctx(), &pb.PutRequest{Key: []byte("k")})
+		_, err := pb.NewKVClient(conn).Put(x.ctx(), &pb.PutRequest{Key: []byte("k")})
 		require.NoError(t, err)
 	}
 	out, _ := exec.CommandContext(x.ctx(), cairnProgram.Path, "doctor", "--endpoints",

@@ -14,6 +14,8 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access/password"
 	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -23,20 +25,42 @@ import (
 type authFacts struct {
 	enabled   bool
 	turnedOff bool // by "auth disable"
-	used      bool // a client has written to the store
+	prepared  bool // an operator has set up root and others here, but has not run "auth enable"
+	used      bool // a client has written to the store, or may be reading it
 	onlyIfNew bool // the password is that of ETCD_ROOT_PASSWORD
 }
 
-func authFactsOf(v *machine.View, onlyIfNew bool) authFacts {
+func authFactsOf(v *machine.View, id cluster.ID, onlyIfNew bool) authFacts {
 	// root is no sign of a client, because enableAuth may have been interrupted.
 	hasOthers := slices.ContainsFunc(slices.Concat(v.Auth.Users(), v.Auth.Roles()),
 		func(name string) bool { return name != auth.Root })
+	written := v.KV.Rev() > 1 || v.Tree.Used() || v.Leases.Len() > 0 || hasOthers
+	root, hasRoot := v.Auth.User(auth.Root)
+	restored := v.History != nil && v.History.Kind == history.Restored
+
 	return authFacts{
 		enabled:   v.Auth.Enabled,
 		turnedOff: v.Auth.TurnedOff,
-		used:      v.KV.Rev() > 1 || v.Tree.Used() || v.Leases.Len() > 0 || hasOthers,
+		prepared:  hasOthers && hasRoot && slices.Contains(root.Roles, auth.Root) && !restored,
+		used:      written || hasServed(v, id),
 		onlyIfNew: onlyIfNew,
 	}
+}
+
+// hasServed reports whether the cluster is known to be past its first start. Clients that only read
+// or watch leave no trace of their own.
+func hasServed(v *machine.View, id cluster.ID) bool {
+	switch {
+	case v.History == nil: // a new cluster gets its history before its version; an etcd has none
+		return v.Cluster.Version() != ""
+	case v.History.Kind == history.Upgraded:
+		return true
+	}
+
+	// The ID is made from the first members, and only a cluster that serves admits others. But an
+	// operator can force a member to go on alone.
+	members := v.Cluster.Members()
+	return len(members) > 1 && cluster.ClusterID(members) != id
 }
 
 // decideAuth returns whether the member turns authentication on, or why that stays off.
@@ -46,8 +70,10 @@ func decideAuth(f authFacts) (turnOn bool, whyOpen string) {
 		return false, ""
 	case f.turnedOff:
 		return false, `somebody has run "auth disable"`
+	case f.prepared:
+		return false, `somebody has set up the users, but has not run "auth enable"`
 	case f.used && f.onlyIfNew:
-		return false, "ETCD_ROOT_PASSWORD does not close a store that clients have used"
+		return false, "ETCD_ROOT_PASSWORD closes only a new cluster"
 	}
 	return true, ""
 }
@@ -55,7 +81,8 @@ func decideAuth(f authFacts) (turnOn bool, whyOpen string) {
 // checkUsers is the gate for a member with a password for root. The member turns authentication
 // on itself, because a later step of an installation may never run.
 func (m *Member) checkUsers(ctx context.Context) error {
-	turnOn, whyOpen := decideAuth(authFactsOf(m.Host.View(), m.Config.KeepsOpenStore()))
+	facts := authFactsOf(m.Host.View(), m.Host.ClusterID(), m.Config.KeepsOpenStore())
+	turnOn, whyOpen := decideAuth(facts)
 	if whyOpen != "" {
 		m.Log.Warn("authentication stays off in spite of the password for root. When all clients "+
 			`have users, run "cairn ctl auth enable --create-root"`, "reason", whyOpen)

@@ -45,6 +45,9 @@ func (r *run) recordingInstalls() virtual.Features {
 		if r.Configure != nil {
 			r.Configure(m, cfg)
 		}
+		if r.latePassword && r.faulty.Load() {
+			withBitnamisPassword(cfg)
+		}
 		record := installHandler(func() {
 			if !r.faulty.Load() { // while the cluster starts, the run has no history yet
 				return

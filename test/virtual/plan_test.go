@@ -26,6 +26,8 @@ type plan struct {
 	noisy bool
 	// quiet leaves out the calls that write during a fault. idle also leaves out all sessions.
 	quiet, idle bool
+	// latePassword gives ETCD_ROOT_PASSWORD to each member that starts after a fault.
+	latePassword bool
 }
 
 // user is a program with its own client.
@@ -175,6 +177,7 @@ func draw(seed uint64) plan {
 	p.noisy = !p.quiet && oneIn(2)
 	p.clocks = drawClocks(r, len(p.faults))
 	p.misreads, p.misreader = pick(r, "", "", misread.Skips, misread.Alters), r.IntN(p.Voters)
+	p.latePassword = oneIn(2)
 	return p
 }
 
@@ -186,7 +189,7 @@ func (p plan) String() string {
 	}{{"passwords", p.Passwords}, {"TLS", p.TLS}, {"no redirects", p.NoRedirects},
 		{"autopilot", p.Autopilot}, {"archive", p.Archive}, {"local history", p.LocalHistory},
 		{"proxy", p.Proxy}, {"little memory", p.LittleMemory}, {"bulk", p.bulk}, {"quiet", p.quiet},
-		{"idle", p.idle}, {"noisy", p.noisy},
+		{"idle", p.idle}, {"noisy", p.noisy}, {"late password", p.latePassword},
 		{"a member " + string(p.misreads) + " a put", p.misreads != ""},
 	} {
 		if f.on {
@@ -195,4 +198,9 @@ func (p plan) String() string {
 	}
 	return fmt.Sprintf("%d voters, %v apart; %s\nusers: %v\nfaults: %q\nclocks: %v", p.Voters,
 		p.Distance, strings.Join(on, ", "), p.users, p.faults, p.clocks)
+}
+
+func withBitnamisPassword(cfg *config.Config) {
+	cfg.RootPassword = virtual.Password
+	cfg.SetKeepsOpenStore(true)
 }

@@ -43,7 +43,7 @@ const userInChart = "With Helm, set auth.rbac.create=true. If the chart has not 
 
 var (
 	errOpenCluster = errors.New("authentication is off, although this command has a user. A " +
-		"member with CAIRN_ROOT_PASSWORD would turn it on, and lock out each client without a " +
+		"member with CAIRN_ROOT_PASSWORD could turn it on, and lock out each client without a " +
 		"user.\nTo keep the cluster open, leave out that variable, and --user here. With Helm, " +
 		"set auth.rbac.create=false.\nOr turn authentication on before the move")
 	errClosedCluster = errors.New("authentication is on, but this command has no user: give " +

@@ -138,6 +138,8 @@ func TestOnlyARestoreUndoesAuthDisable(t *testing.T) {
 	m.Start()
 	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
 
+	_, err = m.Connect(withRootPassword).RoleAdd(ctx, "app")
+	require.NoError(t, err)
 	_, err = m.Connect(withRootPassword).AuthDisable(ctx)
 	require.NoError(t, err)
 	m.Kill()
@@ -178,14 +180,12 @@ func TestBitnamisPasswordSparesOnlyAStoreThatWasUsed(t *testing.T) {
 	}
 }
 
-func TestAJoinerClosesNoClusterThatWasUsed(t *testing.T) {
+func TestAJoinerClosesNoCluster(t *testing.T) {
 	t.Parallel()
 	a, b := process.NewMember(t, "a"), process.NewMember(t, "b")
 	a.Start("--initial-cluster", "a="+a.PeerURL())
 	ctx, c := testtime.Context(t), a.Connect()
-	_, err := c.Put(ctx, "key", "value")
-	require.NoError(t, err)
-	_, err = c.MemberAdd(ctx, []string{b.PeerURL()})
+	_, err := c.MemberAdd(ctx, []string{b.PeerURL()})
 	require.NoError(t, err)
 
 	b.Env = []string{"CAIRN_DEFAULT_ETCD_DATA_DIR=" + b.Dir, "ETCD_ROOT_PASSWORD=secret"}
