@@ -5,6 +5,7 @@
 #
 #   KEY.passed   the times of a pass with the inputs KEY, and then the tools that it had
 #   KEY.failed   the log of a failure with these inputs
+#   COMMIT.bad   an empty file for each commit at which the step has failed
 #   last         the commit of the newest pass, and the key of the step's own files
 #   ended        an empty file with the time at which the step last came to its end
 # shellcheck disable=SC2154 # the variables of runner.sh and of .ci/run
@@ -80,7 +81,7 @@ store_pass() { # NAME TIMES
 store_failure() { # NAME LOG
 	keeps_results "$1" || return 0
 	mkdir -p "$results/$1"
-	touch "$results/$1/ended"
+	touch "$results/$1/ended" "$results/$1/$commit.bad"
 	rm -f "$results/$1/last" "$(result_path "$1").passed"
 	cp "$2" "$(result_path "$1").failed"
 }
@@ -96,11 +97,16 @@ failed_before() {
 # passed_since COMMIT NAME prints the commit of the step's newest pass. It fails unless that commit
 # is after the given one on this branch, and the step's own files are the same today.
 passed_since() {
-	local passed_at key
+	local passed_at key later
 	[ -s "$results/$2/last" ] || return 1
 	read -r passed_at key <"$results/$2/last"
 	[ "$key" = "$(own_key "$2")" ] || return 1
-	git rev-list --ancestry-path "$1..$commit" | grep -x "$passed_at"
+	git rev-list --ancestry-path "$1..$commit" | grep -x "$passed_at" || return 1
+
+	# A bisection passes at older commits, which repairs nothing.
+	for later in $(git rev-list "$passed_at..$commit"); do
+		[ ! -e "$results/$2/$later.bad" ] || return 1
+	done
 }
 
 # oldest_first NAME... sorts steps by their last end. So a run goes on where the last one has

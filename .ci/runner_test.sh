@@ -22,10 +22,10 @@ private_files=('*.md' tests source)
 build_program() { [ -z "${BAD_SOURCE:-}" ]; sed '/^#/d' source >bin/program; echo bin/program; }
 list_tools() { cat "$TRACE.tools"; }
 note() { echo "$1" >>"$TRACE" && echo "output of $1"; }
-built() { once build note build; note "$1"; }
+built() { once build note build; note "$1"; echo "${INSTALL:-make 1}" >>"$TRACE.tools"; }
 breaks() { note breaks; [ -e "$TRACE.repaired" ] | cat; note after; }
 bad_build() { once bad breaks; note used; }
-hangs() { sleep 600 & echo $! >"$TRACE.pid"; wait; }
+hangs() { echo "${OUTPUT:-}"; sleep 600 & echo $! >"$TRACE.pid"; wait; }
 meets() { touch "$TRACE.$1"; until [ -e "$TRACE.$2" ]; do sleep 0.1; done; }
 finds() { note "seed $SEED"; [ "$SEED" = 7 ]; }
 holds() { for lane; do mkdir "$TRACE.$lane"; done; sleep 0.3; rmdir "${@/#/$TRACE.}"; }
@@ -50,6 +50,7 @@ step slow idle 1000 - note slow
 suite named
 step writes real 1 - cp run harness
 step hangs real 1 - hangs
+step killed real 1 - kill -KILL 0 # its own process group
 step left real 1 - meets left right
 step right idle 1 - meets right left
 step user1 real 1 - bad_build
@@ -99,6 +100,8 @@ runs 0 'build small' small small
 prints '^output of small$'
 runs 2 '' small nonsense
 BAD_SOURCE=1 runs 1 ''
+runs 1 '' killed
+prints '^killed .*FAILED'
 
 # The two lanes run side by side, with one step each. Budgets must add up, and fail no step.
 runs 0 '' left right
@@ -137,6 +140,8 @@ echo more >>source
 runs 0 "$everything"
 echo more >>tests/small
 runs 0 'build small'
+chmod +x tests/small
+runs 0 'build small'
 ARGUMENT=-long runs 0 'build small'
 git update-index --assume-unchanged harness
 echo more >>harness
@@ -151,6 +156,15 @@ rm tests/large
 runs 2 ''
 prints 'correct the files of the step large'
 git checkout -q tests
+
+# A tool that a step installs is an input of that step.
+INSTALL='helm 3' runs 0 'build small' small
+sed -i 's/helm 3/helm 4/' "$TRACE.tools"
+runs 0 'build small'
+
+# Old results are deleted.
+touch -d '32 days ago' "$XDG_CACHE_HOME"/cairn/results/small/*
+runs 0 'build small'
 
 # A pass does not count if the tree has changed meanwhile.
 echo more >>tests/small
@@ -186,6 +200,12 @@ runs 0 'first second' nightly
 [ "$(head -n 1 "$TRACE")" = second ] || fail "the night has begun at its start"
 runs 0 '' nightly
 
+# The end of the night does not hide a test that has already failed.
+OUTPUT='--- FAIL: TestA' HANG=second runs 1 '(first )?second' --fresh nightly 30
+prints '^second .*FAILED'
+ended
+runs 0 second second
+
 # A release needs a pass of each nightly step at a commit of its branch after the last release.
 next_commit() { echo "$SRANDOM" >>source && commit; }
 next_commit
@@ -204,7 +224,19 @@ git reset -q --soft "$released"
 next_commit
 runs 0 'first second' nightly-since "$released"
 
+# A pass at an older commit, as in a bisection, does not cancel a failure at a newer one.
+next_commit
+FAIL=first runs 1 first first
+git checkout -q HEAD^
+runs 0 first first
+git checkout -q -
+next_commit
+runs 0 first nightly-since "$released"
+next_commit
+runs 0 '' nightly-since "$released"
+
 # The search has new seeds, and keeps its findings and its time. It is a part of each night.
+runs 0 'first second' nightly
 export SEARCH=1
 SEED=7 runs 1 'seed [0-9]+( seed [0-9]+)*' nightly 30
 seed=$(sed -n '1s/seed //p' "$TRACE")

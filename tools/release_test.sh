@@ -15,7 +15,12 @@ git commit -qm first --allow-empty
 mkdir -p test/release
 printf '\t{"0.1.0", "%.8s"},\n' "$(git rev-parse HEAD)" >test/release/release.go
 printf '## Unreleased\n\nA change.\n' >CHANGELOG.md
-printf 'dist:\n\tmkdir dist\nfixtures records promises:\n' >Makefile
+cat >Makefile <<'END'
+dist:
+	mkdir dist
+fixtures records promises:
+	test $@ != "$(FAIL)"
+END
 cat >.ci/run <<'END'
 #!/usr/bin/env bash
 set -euo pipefail
@@ -47,22 +52,44 @@ attempt() { # FAILING_STEP STEPS_THAT_RUN
 	local status=0 before
 	before=$(git show-ref)
 	: >"$TRACE"
-	FAIL=$1 VERSION=0.2.0 CHECKS=short tools/release.sh >"$dir/out" 2>&1 || status=$?
+	FAIL=$1 VERSION=$version CHECKS=short tools/release.sh >"$dir/out" 2>&1 || status=1
 	expect "the list of steps" "$2" "$(paste -sd ' ' "$TRACE")"
 	if [ "$1" = none ]; then
 		expect "the status" 0 $status
 	else
 		expect "the status" 1 $status
 		expect "the list of branches and tags" "$before" "$(git show-ref)"
-		test -s "$dir/cache/cairn/release/bin/ci/$1.failed"
 	fi
 }
 
+refused() { # MESSAGE
+	attempt early ''
+	expect "the number of messages \"$1\"" 1 "$(grep -c "$1" "$dir/out")"
+}
+
+versions_at() { # COMMIT
+	git grep -hE '^(const Version =|version:|appVersion:) ' "$1" -- deploy internal |
+		awk '{ print $NF }' | paste -sd ' '
+}
+
+version=0.1.0
+refused 'choose a higher version'
+version=0.2.0
+touch uncommitted
+refused 'commit or remove'
+rm uncommitted
+
+logs=$dir/cache/cairn/release/bin/ci
 attempt chart chart
+test -s "$logs/chart.failed"
 attempt long 'chart short long'
+test -s "$logs/long.failed"
 echo 'Another line.' >>CHANGELOG.md
 git commit -qam third
-attempt none long
+attempt promises long
+attempt none ''
+expect "the released version" '0.2.0 v0.2.0 "0.2.0"' "$(versions_at v0.2.0)"
+expect "the next version" '0.3.0-dev v0.3.0-dev "0.3.0-dev"' "$(versions_at HEAD)"
 expect "the tagged commit" "release: 0.2.0" "$(git log -1 --format=%s v0.2.0)"
 expect "the parent of the branch" "$(git rev-parse 'v0.2.0^{}')" "$(git rev-parse HEAD^)"
 expect "the number of working trees" 1 "$(git worktree list | wc -l)"
