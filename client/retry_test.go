@@ -17,6 +17,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
@@ -145,6 +146,18 @@ func TestALearnerIsLeftForAnotherEndpoint(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.EqualValues(t, 7, voter.Rev())
+}
+
+func TestAStartingMemberIsLeftForAnotherEndpoint(t *testing.T) {
+	a, b := fakekv.Start(t), fakekv.Start(t)
+	starting := status.Error(codes.Unavailable, refusal.StartingPrefix+"no leader")
+	calls := failing(a, "KV/Put", 1, starting)
+	b.Hook = a.Hook // the member that gets the first call refuses it
+	c := dial(t, a, func(cfg *client.Config) { cfg.Endpoints = append(cfg.Endpoints, b.Addr) })
+
+	_, err := c.Put(timeout(t), "a", "1")
+	require.NoError(t, err)
+	require.EqualValues(t, 2, calls.Load())
 }
 
 func TestTheContextEndsACallWithItsOwnError(t *testing.T) {
