@@ -92,6 +92,7 @@ func TestMistakesGetASuggestion(t *testing.T) {
 		"verify -data-dir d":      "",
 		"lock l -- prog --prefx":  "",
 		"get k --prefix --colour": "",
+		"kube undo cm --all":      "",
 	} {
 		var out bytes.Buffer
 		suggestCorrection(strings.Fields(line), &out)

@@ -15,6 +15,9 @@ func suggestCorrection(args []string, out io.Writer) {
 	c, rest, _ := t.root.Find(args)
 	c.FParseErrWhitelist.UnknownFlags = false
 	err := c.ParseFlags(rest)
+	if err != nil {
+		err = c.FlagErrorFunc()(c, err) // the command may have better advice
+	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		var names []string
 		c.Flags().VisitAll(func(f *pflag.Flag) {

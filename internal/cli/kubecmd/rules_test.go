@@ -242,3 +242,100 @@ func TestRoutesMayBeCustomResources(t *testing.T) {
 		require.Contains(t, c.OK("kube get -n shop -o name "+kind), "routes.route.openshift.io/web")
 	}
 }
+
+func (c testCluster) storeVolume(policy, phase string) {
+	c.store("persistentvolumes/v", "PersistentVolume", "", `,"spec":{"claimRef":{"name":"data",`+
+		`"namespace":"shop","uid":"persistentvolumeclaims/shop/data"},`+
+		`"persistentVolumeReclaimPolicy":"`+policy+`"},"status":{"phase":"`+phase+`"}`)
+}
+
+func TestARescuedVolumeIsNotHandedToItsProvisioner(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	const claim = "persistentvolumeclaims/shop/data"
+	c.store(claim, "PersistentVolumeClaim", "", `,"spec":{"volumeName":"v"}`)
+	c.remove(claim)
+	c.storeVolume("Delete", "Released")
+	c.storeVolume("Retain", "Released")
+
+	require.Contains(t, c.fails("kube undo pvc/data pv/v -n shop --yes"), "was Released")
+	require.Contains(t, c.All()["/registry/persistentvolumes/v"], "Retain")
+	require.Contains(t, c.All(), c.root.Key(claim))
+}
+
+func TestAPendingClaimHasNotTakenAVolume(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	const claim = "persistentvolumeclaims/shop/data"
+	c.store(claim, "PersistentVolumeClaim", "", `,"spec":{"volumeName":"v"}`)
+	c.remove(claim)
+	c.storeVolume("Retain", "Released")
+	c.store(claim+"-attempt", "PersistentVolumeClaim", "", `,"spec":{"volumeName":"v"}`)
+
+	c.OK("kube undo pvc/data -n shop --yes")
+	require.Contains(t, c.All(), c.root.Key(claim))
+}
+
+func TestTheWayBackUninstallsOnlyAReleaseThatWasGone(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	const record, claim = "secrets/shop/sh.helm.release.v1.blog.v1", "persistentvolumeclaims/shop/d"
+	c.store(record, "Secret", "", "")
+	c.store(claim, "PersistentVolumeClaim", `,"annotations":{"meta.helm.sh/release-name":"blog",`+
+		`"meta.helm.sh/release-namespace":"shop"}`, "")
+	line := "kube undo secret/sh.helm.release.v1.blog.v1 -n shop --yes" + c.backup()
+	c.remove(record)
+	want := c.All()
+
+	out := c.OK(line)
+	require.NotContains(t, out, "helm uninstall")
+	c.OK(c.advice(out, "To undo this undo") + " --yes")
+	require.Equal(t, want, c.All())
+
+	c.remove(claim)
+	require.Regexp(t, "helm uninstall blog.*\n.*can delete their volumes", c.OK(line))
+}
+
+func TestThePreviewNamesTheReservationOfNodePorts(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	const key, kind = "/registry/ranges/servicenodeports", "k8s\x00\n\x15\n\x02v1\x12\x0fRangeAllocation"
+	const bitmap = kind + "\x12\x12\n\x00\x12\x0b30000-32767\x1a\x01"
+	c.Put(0, key, bitmap+"\x01")
+	c.store("services/specs/shop/web", "Service", "", `,"spec":{"ports":[{"nodePort":30002}]}`)
+	c.remove("services/specs/shop/web")
+
+	require.Contains(t, c.OK("kube undo svc/web -n shop"), "ranges/servicenodeports")
+	c.apply("kube undo svc/web -n shop")
+	require.Equal(t, bitmap+"\x05", c.All()[key])
+}
+
+func TestUndoOfAllPointsToTheHistory(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	refusal := c.fails("kube undo cm --all -n shop")
+	require.Contains(t, refusal, "cairn kube history -n")
+	require.NotContains(t, refusal, "--all-namespaces")
+	require.Contains(t, c.fails("kube undo cm/a --yess"), "unknown flag")
+}
+
+func TestAWorkloadDoesNotStartOnANewClaimWhileItsDataWait(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	const claim = "persistentvolumeclaims/shop/data"
+	c.store(claim, "PersistentVolumeClaim", "", `,"spec":{"volumeName":"v"}`)
+	c.store("pods/shop/pg", "Pod", "",
+		`,"spec":{"volumes":[{"persistentVolumeClaim":{"claimName":"data"}}]}`)
+	c.storeVolume("Retain", "Bound")
+	want := c.All()
+	c.remove("pods/shop/pg", claim)
+	c.store(claim, "PersistentVolumeClaim", `,"uid":"new"`, `,"spec":{"volumeName":"empty"}`)
+
+	c.apply(c.advice(c.fails("kube undo pod/pg -n shop --yes"), "with its claims"))
+	require.Equal(t, want, c.All())
+}
+
+func TestAnAddressNeedsItsRange(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	c.store("services/specs/shop/web", "Service", "", `,"spec":{"clusterIP":"10.9.0.9"}`)
+	c.remove("services/specs/shop/web")
+	c.store("servicecidrs/a", "ServiceCIDR", "", `,"spec":{"cidrs":["10.0.0.0/24"]}`)
+	require.Contains(t, c.fails("kube undo svc/web -n shop --yes"), "in no ServiceCIDR")
+
+	c.store("servicecidrs/b", "ServiceCIDR", "", `,"spec":{"cidrs":["10.9.0.0/24"]}`)
+	c.apply("kube undo svc/web -n shop")
+}

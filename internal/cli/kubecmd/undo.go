@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
@@ -40,7 +41,18 @@ makes anew, and what would destroy data or break the cluster, and names these ob
 	q.AddPatternFlags(cmd.Flags())
 	cmd.Flags().Var(&q.momentTexts, "at", past.AtHelp+"; once, or once for each object")
 	request.AddFlags(cmd.Flags())
+	cmd.SetFlagErrorFunc(explainFlagAll)
 	return cmd
+}
+
+// explainFlagAll is for a user who repeats the arguments of "kubectl delete --all".
+func explainFlagAll(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok || unknown.GetSpecifiedName() != "all" {
+		return cmd.Parent().FlagErrorFunc()(cmd, err)
+	}
+	return errors.New("an undo has no --all. `cairn kube history -n NAMESPACE` prints the command " +
+		"for all objects of a mistake")
 }
 
 func (q *query) undo(ctx context.Context, request *undo.NamedUndo) (err error) {

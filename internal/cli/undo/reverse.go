@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
@@ -32,8 +33,22 @@ func (u *undo) flagsOfReverse(cmd *cobra.Command) string {
 	return flags
 }
 
+// noteRunningRelease takes a live object. An uninstall would delete it, although the undo has not
+// brought it back.
+func (n *objectUndo) noteRunningRelease(now *client.KeyValue) {
+	if !slices.ContainsFunc(n.targets, func(t *target) bool { return t.isRelease }) {
+		return
+	}
+	if o := kube.Decode(now.Value); !o.Deleting && !o.Controlled() {
+		n.running[o.Release()] = true
+	}
+}
+
 // revives reports whether a write takes back the deletion of a target, or of one of its owners.
 func (n *objectUndo) revives(k kube.Key, w bulk.Write) bool {
+	if release, isRecord := kube.RecordOf(k); isRecord && n.running[release] {
+		return false
+	}
 	for _, t := range n.targets {
 		if t.key == k {
 			return w.Seen == 0 || kube.Decode(t.now.GetValue()).Deleting
@@ -72,9 +87,10 @@ func (n *objectUndo) adviseReverse(done bulk.Outcome) {
 		commands = append(commands, past.RevertLine(n.root.Span(), done.Revisions, n.reverseFlags))
 	}
 	n.Note(reverseAdvice, strings.Join(commands, "; "))
-	if strings.HasPrefix(commands[0], "kubectl") {
-		n.Note("If you run that, kubectl deletes at once, without a preview. It also deletes " +
-			"newer objects that belong to these, and can delete their volumes.")
+	if len(revived) > 0 {
+		n.Note("If you run that, %s deletes at once, without a preview. It also deletes "+
+			"newer objects that belong to these, and can delete their volumes.",
+			strings.Fields(commands[0])[0])
 	}
 }
 

@@ -37,6 +37,8 @@ type objectUndo struct {
 	leftOut map[string]int64 // by resource
 	revived []kube.Key       // the targets and their owners that the plan brings back
 	shown   bulk.Spool       // the writes, for the diffs
+
+	running map[kube.Release]bool // those of which an object was not deleted
 }
 
 type kindCount struct {
@@ -287,8 +289,12 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	r := n.plan.ReviewOf(ctx, n.root)
 	r.ReusePast(n.review)
 	n.review = r
+	n.running = map[kube.Release]bool{}
 	old := n.objects.Old.Keys()
 	err = bulk.JoinKeys(old, n.present(ctx), func(then, now *client.KeyValue) error {
+		if then != nil && now != nil {
+			n.noteRunningRelease(now)
+		}
 		if then == nil || now != nil && bytes.Equal(then.Value, now.Value) {
 			return nil
 		}

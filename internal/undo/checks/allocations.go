@@ -18,8 +18,14 @@ func (c Change) gained() []kube.Allocation {
 }
 
 // obstacle says why an object cannot get an allocation, or returns "".
-func obstacle(k kube.Key, a kube.Allocation, in Cluster) string {
-	if rival, taken := in.Rival(k, a); taken {
+func obstacle(c Change, a kube.Allocation, in Cluster) string {
+	if a.Pool == kube.VolumePool {
+		uid, _ := in.Live(kube.Key{Folder: kube.Volumes, Name: a.Value}).Claim()
+		if uid != "" && uid == c.Old.UID {
+			return "" // each other claim that names the volume is Pending
+		}
+	}
+	if rival, taken := in.Rival(c.Key, a); taken {
 		return "its " + a.String() + " is taken by " + rival.Located()
 	}
 	if a.Pool != kube.AddressPool {
@@ -45,7 +51,7 @@ func keepsAllocations(c Change, in Cluster) []Finding {
 	var reasons, removals []string
 	blocked := map[string]bool{} // by pool
 	for _, a := range c.gained() {
-		why := obstacle(c.Key, a, in)
+		why := obstacle(c, a, in)
 		if why != "" && !slices.Contains(reasons, why) {
 			reasons, blocked[a.Pool] = append(reasons, why), true
 		}
@@ -71,8 +77,8 @@ func keepsAllocations(c Change, in Cluster) []Finding {
 		"-p '[", strings.Join(removals, ","), "]' | kubectl ", verb, " -f -")
 }
 
-// reservesNodePorts warns if the plan cannot note a port in the bitmap of the API servers.
-func reservesNodePorts(c Change, in Cluster) []Finding {
+// reservesNodePorts says whether the plan can note the ports in the bitmap of the API servers.
+func reservesNodePorts(c Change, in Cluster) (found []Finding) {
 	for _, a := range c.gained() {
 		if a.Pool != kube.NodePortPool {
 			continue
@@ -81,8 +87,10 @@ func reservesNodePorts(c Change, in Cluster) []Finding {
 			return find(Write, "the API server reserves the node ports again within 3 minutes. ",
 				"Until then, create no Service with a node port")
 		}
+		found = find(Write, "the undo also writes ranges/servicenodeports, to reserve the node ",
+			"ports of ", Subject)
 	}
-	return nil
+	return found
 }
 
 // lostRetained reports whether only the object of a volume is gone, and not its data.

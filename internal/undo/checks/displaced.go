@@ -151,6 +151,9 @@ func keepsVolume(c Change, in Cluster) []Finding {
 		return find(Refuse, Subject, ": its claim is gone or is being deleted, so Kubernetes would ",
 			"delete its data. Bring back ", c.Old.ClaimKey().String(), " in namespace ",
 			c.Old.ClaimKey().Namespace, " first")
+	case c.Old.Released() && !retained: // a provisioner does not look for the claim
+		return find(Refuse, Subject, ": it was Released at that moment, and its policy was not Retain, ",
+			"so its provisioner would delete its data. Name a moment before the deletion of its claim")
 	case oldClaim != "" && !retained && !c.Live.Exists():
 		return find(Write, "the data of ", Subject, " may be gone. An undo brings back only the object")
 	}

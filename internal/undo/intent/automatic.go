@@ -70,6 +70,7 @@ type writer struct {
 	subresource string
 	time        string
 	size        int // of its list of fields
+	setsOwner   bool
 }
 
 func writersOf(o manifest.Object) (all []writer) {
@@ -81,6 +82,8 @@ func writersOf(o manifest.Object) (all []writer) {
 		w.subresource, _ = fields["subresource"].(string)
 		w.time, _ = fields["time"].(string)
 		w.size = len(manifest.Object{"": fields["fieldsV1"]}.JSON())
+		metadata := manifest.Object(fields).Map("fieldsV1", "f:metadata")
+		w.setsOwner = metadata["f:ownerReferences"] != nil
 		all = append(all, w)
 	}
 	return all
@@ -90,12 +93,28 @@ func (w writer) isOwn() bool { return slices.Contains(ownManagers, w.manager) }
 
 // addsNothingTo also looks at the fields, because a second write may have the same time.
 func (w writer) addsNothingTo(old writer) bool {
-	w.size = max(w.size, old.size)
+	w.size, w.setsOwner = max(w.size, old.size), old.setsOwner
 	return w == old
 }
 
-func allOwn(writers []writer) bool {
-	foreign := func(w writer) bool { return !w.isOwn() }
+// sharedManager matches the names that people have, too: those of tools and of client libraries.
+var sharedManager = regexp.MustCompile(
+	`^(kubectl.*|oc|helm|curl|Mozilla|Go-http-client|OpenAPI-Generator|unknown|)$`)
+
+// operatorsAmong returns the managers that report the status of an object, or have given it its
+// controller.
+func operatorsAmong(writers []writer, controlled bool) (managers []string) {
+	for _, w := range writers {
+		operates := w.subresource == "status" || (controlled && w.setsOwner)
+		if operates && !sharedManager.MatchString(w.manager) {
+			managers = append(managers, w.manager)
+		}
+	}
+	return managers
+}
+
+func allOwn(writers []writer, operators ...string) bool {
+	foreign := func(w writer) bool { return !w.isOwn() && !slices.Contains(operators, w.manager) }
 	return len(writers) > 0 && !slices.ContainsFunc(writers, foreign)
 }
 
@@ -158,10 +177,12 @@ func isOwnWrite(k kube.Key, before, after []byte) bool {
 	autoscaled := slices.ContainsFunc(writers, func(w writer) bool {
 		return w.isOwn() && w.subresource == "scale"
 	})
+	// An operator can make a spec again, but not the data that it has overwritten in a Secret.
+	operators := operatorsAmong(writers, now["spec"] != nil && kube.Decode(before).Controlled())
 	newWriters := slices.DeleteFunc(writers, func(w writer) bool {
 		return w.subresource == "status" || slices.ContainsFunc(oldWriters, w.addsNothingTo)
 	})
-	if allOwn(newWriters) {
+	if allOwn(newWriters, operators...) {
 		return true
 	}
 	// These changes leave no new time in managedFields.

@@ -91,6 +91,29 @@ func TestWhoHasChangedAnObject(t *testing.T) {
 	}
 }
 
+func TestAnOperatorIsNoUser(t *testing.T) {
+	const status, owner = `"subresource":"status"`, `"fieldsV1":{"f:metadata":{"f:ownerReferences":{}}}`
+	for _, c := range []struct {
+		writer, other, role, metadata, part string
+		automatic                           bool
+	}{
+		{"operator", "operator", status, "", "spec", true},
+		{"operator", "operator", owner, ownedBy("db"), "spec", true},
+		{"operator", "operator", owner, ownedBy("db"), "data", false},
+		{"operator", "operator", owner, "", "spec", false},
+		{"helm", "operator", status, "", "spec", false},
+		{"kubectl-patch", "kubectl-patch", status, "", "spec", false},
+	} {
+		version := func(n int) []byte {
+			entries := fmt.Sprintf(`{"manager":%q,%s},{"manager":%q,"time":"%d"}`,
+				c.other, c.role, c.writer, n)
+			return object("App", "web", c.metadata+managedBy(entries),
+				fmt.Sprintf(`,%q:{"a":%d}`, c.part, n))
+		}
+		require.Equal(t, c.automatic, isOwnWrite(kube.Key{}, version(1), version(2)), c)
+	}
+}
+
 func TestOnlyTheKeysOfAnAPIServerHaveARoot(t *testing.T) {
 	for key, want := range map[string]kube.Root{"/registry/pods/shop/web": "/registry/",
 		"/a/b/example.com/widgets/shop/web": "/a/b/", "app/pods/shop/web": "",

@@ -30,6 +30,13 @@ func Reset(k kube.Key, oldValue, liveValue []byte) []byte {
 		next = next.WithStatusOf(live)
 	}
 
+	switch k.Folder {
+	case kube.Definitions:
+		next = next.WithFittingStoredVersions()
+	case kube.Nodes:
+		next = next.WithTaintsOf(live, ownTaint.MatchString)
+	}
+
 	if bytes.Equal(next.Value(), old.Value()) {
 		return oldValue
 	}

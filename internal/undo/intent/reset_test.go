@@ -46,3 +46,38 @@ func TestAResetKeepsABindingButNotATerminatingStatus(t *testing.T) {
 		require.Contains(t, string(got), c.want)
 	}
 }
+
+func TestAResetDefinitionListsTheVersionThatItWillStore(t *testing.T) {
+	definition := func(versions, stored string) []byte {
+		return object("CustomResourceDefinition", "a", "",
+			`,"spec":{"versions":[`+versions+`]},"status":{"storedVersions":[`+stored+`]}`)
+	}
+	got := Reset(kube.Key{Folder: kube.Definitions},
+		definition(`{"name":"v1","storage":true},{"name":"v2"}`, `"v1"`),
+		definition(`{"name":"v2"},{"name":"v3","storage":true}`, `"v2","v3"`))
+	require.Equal(t, []string{"v1", "v2"}, kube.Decode(got).StoredVersions())
+}
+
+func TestAResetNodeKeepsTheTaintsOfItsState(t *testing.T) {
+	node := func(own, other string) []byte {
+		return object("Node", "a", "",
+			`,"spec":{"taints":[{"key":"`+other+`"},{"key":"node.kubernetes.io/`+own+`"}]}`)
+	}
+	got := Reset(kube.Key{Folder: kube.Nodes}, node("unreachable", "gpu"),
+		node("disk-pressure", "wrong"))
+	require.JSONEq(t, string(node("disk-pressure", "gpu")), string(got))
+}
+
+func TestAResetCopiesNoBytesThatAreNoFittingStatus(t *testing.T) {
+	// In a ConfigMap, the number of the status is that of binaryData.
+	const settings = "k8s\x00\n\x0f\n\x02v1\x12\x09ConfigMap\x12\x07\n\x00\x1a\x03\n\x01"
+	old := []byte(settings + "a")
+	require.Equal(t, "ConfigMap", kube.Decode(old).Kind)
+	require.Equal(t, old, Reset(kube.Key{}, old, []byte(settings+"b")))
+
+	old, err := os.ReadFile("../kube/testdata/volume")
+	require.NoError(t, err)
+	inJSON := decode(old).JSON()
+	require.Equal(t, old, Reset(kube.Key{}, old, inJSON))
+	require.Equal(t, inJSON, Reset(kube.Key{}, inJSON, old))
+}

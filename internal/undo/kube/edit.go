@@ -2,6 +2,7 @@ package kube
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -38,6 +39,41 @@ func (o Object) Value() []byte { return o.encode(o.body) }
 // WithStatusOf needs an object of the same version and encoding, whose kind has a status.
 func (o Object) WithStatusOf(live Object) Object {
 	o.body = o.body.withFieldOf(live.body, status)
+	return o
+}
+
+// WithFittingStoredVersions adapts the status of a CRD to its spec. The API server would let a user
+// remove a version that the list lacks, and could then not read the objects.
+func (o Object) WithFittingStoredVersions() Object {
+	var names []node
+	listed := o.StoredVersions()
+	for _, version := range o.body.get(spec).all(member("versions")) {
+		name := version.get(member("name"))
+		if version.get(member("storage")).number() == 1 || slices.Contains(listed, name.text()) {
+			names = append(names, name)
+		}
+	}
+	if names != nil {
+		o.body = o.body.with(status, o.body.get(status).withAll(member("storedVersions"), names))
+	}
+	return o
+}
+
+// WithTaintsOf takes the taints with some keys from a live Node, and keeps the others.
+func (o Object) WithTaintsOf(live Object, takes func(key string) bool) Object {
+	taints := field{5, "taints"}
+	part := func(of Object, taken bool) []node {
+		return slices.DeleteFunc(of.body.get(spec).all(taints),
+			func(n node) bool { return takes(n.get(field{1, "key"}).text()) != taken })
+	}
+	same := func(a, b node) bool { return bytes.Equal(a.data, b.data) }
+	if o.IsProtobuf() != live.IsProtobuf() ||
+		slices.EqualFunc(part(o, true), part(live, true), same) {
+		return o
+	}
+
+	merged := append(part(o, false), part(live, true)...)
+	o.body = o.body.with(spec, o.body.get(spec).withAll(taints, merged))
 	return o
 }
 

@@ -124,6 +124,23 @@ func (n node) with(f field, value node) node {
 	return n.withRaw(f, protowire.AppendBytes(tag, value.data))
 }
 
+// withAll is the inverse of all, for texts and messages.
+func (n node) withAll(f field, values []node) node {
+	var raw []byte
+	var list []json.RawMessage
+	for _, value := range values {
+		if n.isJSON {
+			list = append(list, value.data)
+		} else {
+			raw = append(raw, node{}.with(f, value).data...)
+		}
+	}
+	if list != nil {
+		raw, _ = json.Marshal(list) // all parts are valid
+	}
+	return n.withRaw(f, raw)
+}
+
 func (n node) withFieldOf(other node, f field) node { return n.withRaw(f, other.raw(f)) }
 
 // withRaw is the inverse of raw.

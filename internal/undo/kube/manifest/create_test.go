@@ -22,6 +22,8 @@ func TestCreatableForms(t *testing.T) {
 			"conversion": {"webhook": {"clientConfig": {}, "conversionReviewVersions": ["v1"]}}}}`, 0},
 		{job + `, "controller-uid": "1"}}, "spec": {"selector": {}}}`, job + `}}, "spec": {}}`, 2},
 		{manualJob, manualJob, 0},
+		{job + `}, "annotations": {"a": "b", "pv.kubernetes.io/bind-completed": "yes"}}}`,
+			job + `}, "annotations": {"a": "b"}}}`, 1},
 		{job + `}, "uid": "1", "ownerReferences": []}, "data": {"kind": "a", "name": "b", "uid": "2"},
 			"spec": {"claimRef": {"namespace": "a", "name": "b", "uid": "3", "resourceVersion": "4"}}}`,
 			job + `}}, "data": {"kind": "a", "name": "b", "uid": "2"},
