@@ -25,7 +25,8 @@ const (
 
 var operatorTrial = trial{name: "operator", setup: "pool; operate",
 	mistake: `k patch pool/p --type merge -p 'spec: {size: 100}'; operate
-		k patch pool/p --subresource status --type merge -p 'status: {primary: second}'`,
+		k patch pool/p --subresource status --type merge -p 'status: {primary: second}'
+		k patch pool/p --field-manager operator --type merge -p 'spec: {zone: chosen}'`,
 	ask:     "cairn kube undo pool/p -n $NS $PAST",
 	verdict: `operate; equal "$(<~/$NS/size) $(field pool/p .status.primary)" "1 second"`}
 
@@ -37,6 +38,14 @@ var trials = []trial{
 		ask: "cairn kube undo cj/c -n $NS $PAST",
 		verdict: `equal "$(field cj/c ..image) $(field cj/c ..generation)" "good 3"
 			equal "$(field cj/c .status.lastSuccessfulTime)" 2024-02-29T00:00:00Z`},
+	{name: "definition", setup: "define Gear",
+		mistake: `k patch crd/gears.example.com --type json -p '[
+			{op: copy, from: /spec/versions/0, path: /spec/versions/1},
+			{op: add, path: /spec/versions/1/name, value: v2},
+			{op: add, path: /spec/versions/0/storage, value: false}]'`,
+		ask: "cairn kube undo crd/gears.example.com",
+		verdict: `k label crd/gears.example.com still=valid
+			equal "$(field crd/gears.example.com '.status.storedVersions[*]')" v1`},
 
 	{name: "database", setup: "database", mistake: "k delete sts/pg pvc/data-pg-0",
 		ask: "cairn kube undo sts/pg -n $NS $PAST", verdict: databaseWorks},
@@ -49,6 +58,11 @@ var trials = []trial{
 		ask: "cairn kube undo pvc/data-pg-0 -n $NS", verdict: databaseWorks},
 	{name: "retained", setup: "volume Retain", mistake: "k delete pvc/data-pg-0; k delete pv/$NS",
 		ask: "cairn kube undo pvc/data-pg-0 -n $NS $PAST", verdict: "has_files"},
+	{name: "released", setup: "volume Delete",
+		mistake: `k patch pv/$NS -p 'spec: {persistentVolumeReclaimPolicy: Retain}'
+			k delete pvc/data-pg-0; await pv/$NS .status.phase Released`,
+		ask:     "cairn kube undo pv/$NS pvc/data-pg-0 -n $NS $PAST",
+		verdict: `has_files; equal "$(field pv/$NS .spec.persistentVolumeReclaimPolicy)" Delete`},
 	{name: "terminating", setup: "volume Delete; k delete pv/$NS --wait=false",
 		ask: "cairn kube undo pv/$NS", verdict: "has_files"},
 	{name: "printed-volume", setup: "volume Delete",
@@ -72,6 +86,11 @@ var trials = []trial{
 		ask: whatIsGone, verdict: wikiWorks},
 	{name: "helm-record", setup: installWiki, mistake: "helm uninstall wiki",
 		ask: "cairn kube undo secret/sh.helm.release.v1.wiki.v1 -n $NS $PAST", verdict: wikiWorks},
+	{name: "helm-way-back", setup: installWiki, mistake: "helm uninstall wiki",
+		ask:  "cairn kube undo secret/sh.helm.release.v1.wiki.v1 -n $NS $PAST --yes &>~/$NS/out",
+		next: `k get deploy/wiki; [[ $(<~/$NS/out) =~ helm\ uninstall[[:print:]]* ]]; $BASH_REMATCH`,
+		verdict: `equal "$(k get deploy/wiki clusterrole/$NS --ignore-not-found; k get secrets)" ""
+			` + installWiki},
 	{name: "delete-all", setup: "for name in a b c; do k create cm $name; done",
 		mistake: "k delete cm --all", ask: "cairn kube history cm -n $NS --since $SINCE",
 		verdict: "k get cm a b c"},
@@ -79,6 +98,12 @@ var trials = []trial{
 	{name: "node-again", setup: "register $NS; k label node/$NS disk=ssd",
 		mistake: "k delete node/$NS; register $NS", ask: "cairn kube undo node/$NS --changed",
 		verdict: `equal "$(field node/$NS .metadata.labels.disk)" ssd`},
+	{name: "node-taints",
+		setup: `register $NS
+			k taint node $NS gpu:NoSchedule node.cloudprovider.kubernetes.io/shutdown:NoSchedule`,
+		mistake: "k taint node $NS gpu- node.cloudprovider.kubernetes.io/shutdown-",
+		ask:     "cairn kube undo node/$NS $PAST",
+		verdict: `taints=$(field node/$NS .spec.taints); [[ $taints = *gpu* && $taints != *shutdown* ]]`},
 	{name: "node-range", setup: "register $NS",
 		mistake: `range=$(field node/$NS .spec.podCIDR); k delete node/$NS
 			register rival "podCIDR: $range"`,

@@ -56,20 +56,26 @@ has_files() {
 	equal "$(field pvc/data-pg-0 ..deletionTimestamp)$(field "$pv" ..deletionTimestamp)" ""
 }
 
-pool() {
+# define KIND creates a CRD.
+define() {
+	local plural=${1,,}s
 	k create -f - <<END
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
-metadata: {name: pools.example.com}
+metadata: {name: $plural.example.com}
 spec:
   group: example.com
   scope: Namespaced
-  names: {plural: pools, kind: Pool}
+  names: {plural: $plural, kind: $1}
   versions:
   - {name: v1, served: true, storage: true, subresources: {status: {}},
     schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
 END
-	await crd/pools.example.com '.status.conditions[?(@.type=="Established")].status' True
+	await "crd/$plural.example.com" '.status.conditions[?(@.type=="Established")].status' True
+}
+
+pool() {
+	define Pool
 	k create -f - <<<'{"apiVersion": "example.com/v1", "kind": "Pool", "metadata": {"name": "p"},
 		"spec": {"size": 1}}'
 }
@@ -81,7 +87,8 @@ operate() {
 	observed=$(field pool/p .status.observedGeneration)
 	((generation > ${observed:-0})) || return 0
 	field pool/p .spec.size >"$HOME/$NS/size"
-	k patch pool/p --subresource status --type merge -p "status: {observedGeneration: $generation}"
+	k patch pool/p --subresource status --field-manager operator --type merge \
+		-p "status: {observedGeneration: $generation}"
 }
 
 # register NAME [SPEC] creates a Node, as a kubelet does.
