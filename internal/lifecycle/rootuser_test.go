@@ -4,6 +4,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
 func TestWhenAPasswordClosesTheCluster(t *testing.T) {
@@ -20,4 +24,11 @@ func TestWhenAPasswordClosesTheCluster(t *testing.T) {
 		require.Equal(t, want, turnOn, "%+v", facts)
 		require.Equal(t, !want && !facts.enabled, whyOpen != "", "%+v", facts)
 	}
+}
+
+func TestAFinishedUpgradeMakesNoClusterNew(t *testing.T) {
+	v := &machine.View{Cluster: &cluster.View{}}
+	require.False(t, hasServed(v, 1), "before the first entries of a leader")
+	v.History = &history.History{Kind: history.Upgraded}
+	require.True(t, hasServed(v, 1))
 }

@@ -56,6 +56,11 @@ func TestAnUnreadableVolumeMayHaveStrayData(t *testing.T) {
 	require.NoError(t, os.Rename("volume", "disk"))
 	require.NoError(t, os.Symlink("disk", "volume"))
 	require.ErrorContains(t, strayDataHere(), "volume may have")
+
+	require.NoError(t, os.Remove("volume"))
+	require.NoError(t, os.Mkdir("own", 0o700))
+	require.NoError(t, os.Rename("disk", "own/default"))
+	require.ErrorContains(t, strayDataHere(), "own/default may have")
 }
 
 func TestStrayDataStopNoJoin(t *testing.T) {
