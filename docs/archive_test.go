@@ -45,7 +45,7 @@ cairn archive key archive.key
 mkdir archive
 export ETCD_ARCHIVE=$PWD/archive ETCD_ARCHIVE_KEY_FILE=$PWD/archive.key
 cairn --data-dir first 2>first.log & echo $! >first.pid
-eventually ls archive/*/base/*/done
+eventually eval 'ls archive/*/base/*/done'
 cairn put app/color blue
 cairn() { # notes the process of the promoted standby
   if [ "$*" = "--data-dir standby" ]; then echo $BASHPID >standby.pid; exec cairn "$@"; fi
