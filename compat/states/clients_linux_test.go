@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 Only the connection of package http2 tells that GOAWAY has arrived.
+
 package states
 
 import (

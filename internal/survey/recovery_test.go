@@ -15,7 +15,6 @@ import (
 var (
 	foundedHistory = (*history.History)(nil).Begin(history.Founded, history.Mark{Sum: 1}, 0)
 	forcedHistory  = foundedHistory.Begin(history.Forced, history.Mark{Index: 50, Sum: 2}, 0)
-	siblingHistory = foundedHistory.Begin(history.Forced, history.Mark{Index: 50, Sum: 3}, 0)
 )
 
 // lettered returns members whose name, ID and URLs are one letter.

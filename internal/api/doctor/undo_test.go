@@ -15,8 +15,8 @@ func TestDescribeUndoReach(t *testing.T) {
 	noon := time.Date(2027, 1, 2, 12, 0, 0, 0, time.UTC)
 	for want, members := range map[string][]survey.UndoReach{
 		"the first write.":                        {{Revision: 1}, {}},
-		"rev:7 (2027-01-02 12:00:00 UTC)" + older: {{Revision: 7}, {7, noon}},
-		"rev:3, with the history of m2" + older:   {{7, noon}, {Revision: 3}},
+		"rev:7 (2027-01-02 12:00:00 UTC)" + older: {{Revision: 7}, {Revision: 7, Time: noon}},
+		"rev:3, with the history of m2" + older:   {{Revision: 7, Time: noon}, {Revision: 3}},
 	} {
 		visits := []survey.Visit{{}}
 		for i, reach := range members {

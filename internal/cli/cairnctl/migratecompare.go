@@ -214,7 +214,7 @@ func (m *migration) hashes(eps []string, rev int64) ([]*client.HashKVResponse, e
 		c, err := m.app.ConnectTo(m.cfg, ep)
 		asking.Go(func() error {
 			if err == nil {
-				defer c.Close()
+				defer func() { _ = c.Close() }()
 				all[i], err = c.HashKV(ctx, ep, rev)
 			}
 			return err
