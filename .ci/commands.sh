@@ -151,7 +151,7 @@ yardsticks() { # the comparisons with the versions of etcd that most users have
 	CAIRN_MATRIX=1 go test -C compat ./v3api -run Against35And36 -runs 4
 	for version in 35 36; do
 		go build -C "compat/cmd/etcd$version" -o "$work/etcd$version" .
-		ETCD_PROGRAM=$work/etcd$version go test -C compat ./habits
+		ETCD_PROGRAM=$work/etcd$version go test -C compat ./habits ./states
 	done
 }
 

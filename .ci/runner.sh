@@ -347,6 +347,7 @@ run_named() {
 		done
 	done
 	[ ${#chosen[@]} != 1 ] || stream=1
+	fresh=1 # an older pass in Go's cache would hide the failure that somebody wants to repeat
 	prepare
 	run_steps "${chosen[@]}"
 }
