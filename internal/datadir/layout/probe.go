@@ -31,7 +31,8 @@ func (p *Probe) Err() error {
 	case p.err == nil:
 		return nil
 	case errors.Is(p.err, os.ErrPermission), errors.Is(p.err, syscall.ELOOP):
-		return fmt.Errorf("cairn: user %d cannot reach the data: %w", os.Geteuid(), p.err)
+		return fmt.Errorf("cairn: user %d cannot reach the data: %w: check the path, and run "+
+			"cairn as the owner of the files, or give them to this user", os.Geteuid(), p.err)
 	}
 	return fmt.Errorf("cairn: cannot tell what the directory has: %w: check the disk, and try "+
 		"again", p.err)
