@@ -15,7 +15,10 @@ import (
 // A member asks who has told it of its removal, and an etcd does not know that question.
 func TestAMemberBelievesAnEtcdThatHasRemovedIt(t *testing.T) {
 	heavy(t)
-	g := process.NewGroup(t, 3, "--strict-reconfig-check=false")
+	g := &process.Group{T: t}
+	for _, name := range []string{"a", "b", "c"} {
+		g.Members = append(g.Members, process.NewMember(t, name, "--strict-reconfig-check=false"))
+	}
 	removed, etcds := g.Members[0], g.Members[1:]
 	for _, m := range etcds {
 		m.Program = os.Getenv("ETCD_PROGRAM")
