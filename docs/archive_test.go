@@ -49,6 +49,8 @@ eventually eval 'ls archive/*/base/*/done'
 cairn put app/color blue
 cairn() { # notes the process of the promoted standby
   if [ "$*" = "--data-dir standby" ]; then echo $BASHPID >standby.pid; exec cairn "$@"; fi
+  # The status fails until the new timeline has a base, and the reader waits for that.
+  [ "$*" != "archive status" ] || eventually eval '[ $(ls archive/*/base/*/done | wc -l) = 2 ]'
   command cairn "$@"
 }
 `, `

@@ -112,7 +112,8 @@ etcdctl alarm list | grep NOSPACE
 // prelude begins each script. When a command fails, the trap shows its output.
 var prelude = testtime.Shell + `
 set -e
-trap 'code=$?; [ $code = 0 ] || cat "$OUT"; exit $code' EXIT
+exec 7>&1 # the trap runs while the output of the failed block still goes to $OUT
+trap 'code=$?; [ $code = 0 ] || cat "$OUT" >&7; exit $code' EXIT
 `
 
 // runPage runs the commands of a page between those of before and after.

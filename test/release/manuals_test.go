@@ -31,9 +31,15 @@ var fillQuotaWithRandomBytes = manualAmendment{"commands_test.go", "/dev/zero", 
 // This hint of "cluster init" is text for people.
 var sayBootstrap = manualAmendment{"guide/secure.md", "would found", "would bootstrap"}
 
+// The reader repeats "archive status" until the new timeline is there. The test asks only once, and
+// the status fails while that timeline has no base.
+var awaitTheNewBase = manualAmendment{"archive_test.go", `command cairn "$@"`,
+	`[ "$*" != "archive status" ] || settle '[ $(ls archive/*/base/*/done | wc -l) = 2 ]'
+	command cairn "$@"`}
+
 var manualAmendments = map[string][]manualAmendment{
-	"0.7.0": {sayBootstrap},
-	"0.6.0": {fillQuotaWithRandomBytes, sayBootstrap},
+	"0.7.0": {awaitTheNewBase, sayBootstrap},
+	"0.6.0": {awaitTheNewBase, fillQuotaWithRandomBytes, sayBootstrap},
 	"0.5.0": {
 		sayBootstrap,
 		fillQuotaWithRandomBytes,
