@@ -86,11 +86,10 @@ func TestACairnThatLacksTheLastWriteStaysOutOfService(t *testing.T) {
 				check(t, m.Stop())
 			}
 			check(t, odd.Spawn())
+			// Only cairn's client gets a connection to a member that waits for its quorum.
 			testtime.Until(t, "a response", func() bool {
-				_, err := pb.NewKVClient(x.conns[2]).Range(x.ctx(),
-					&pb.RangeRequest{Key: []byte("owner"), Serializable: true})
-				require.Error(t, err)
-				return strings.Contains(err.Error(), "corrupt cluster")
+				said := x.fails("ctl get owner --consistency s", odd)
+				return strings.Contains(said, "corrupt cluster")
 			})
 		})
 	}
