@@ -4,8 +4,13 @@ import (
 	"math"
 	"math/rand/v2"
 	"path/filepath"
+	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
+
+	pebblevfs "github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
@@ -17,6 +22,9 @@ const Hang = time.Duration(math.MaxInt64)
 // usualSync is the time of a sync on a good disk. Without it, a crash would never come between a
 // write and its sync.
 const usualSync = 500 * time.Microsecond
+
+// volumeBytes is the size of a disk that a test fills.
+const volumeBytes = 1 << 30
 
 // The files of the log and of the database have these parts in their paths.
 const (
@@ -31,6 +39,14 @@ type disk struct {
 
 	mu       sync.Mutex
 	repaired chan struct{} // closed by repair, to end the delays that have begun
+
+	shortage atomic.Pointer[spaceShortage] // nil while the disk does not tell its size
+}
+
+// spaceShortage is the free space of the volume with the paths that contain files.
+type spaceShortage struct {
+	files string
+	free  uint64
 }
 
 func newDisk() *disk { return diskWith(vfstest.NewMemory()) }
@@ -65,7 +81,31 @@ func (d *disk) delay(files string, by time.Duration, ops ...vfstest.Op) {
 	d.Add(vfstest.Rule{Op: vfstest.OpSync, Path: logFiles, Delay: usualSync})
 }
 
+// GetDiskUsage implements vfs.FS.
+func (d *disk) GetDiskUsage(path string) (pebblevfs.DiskUsage, error) {
+	shortage := d.shortage.Load()
+	if shortage == nil {
+		return d.Faults.GetDiskUsage(path)
+	}
+	free := uint64(volumeBytes)
+	if strings.Contains(path, shortage.files) {
+		free = shortage.free
+	}
+	return pebblevfs.DiskUsage{AvailBytes: free, TotalBytes: volumeBytes}, nil
+}
+
+// fill leaves some bytes free for the paths that contain files. With 0 bytes, their writes fail.
+func (d *disk) fill(files string, free uint64) {
+	d.shortage.Store(&spaceShortage{files, free})
+	if free == 0 {
+		d.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: files, Err: syscall.ENOSPC})
+	}
+}
+
 func (d *disk) repair() {
+	if d.shortage.Load() != nil {
+		d.fill("", volumeBytes)
+	}
 	d.delay("", 0)
 	d.mu.Lock()
 	defer d.mu.Unlock()

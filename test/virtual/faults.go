@@ -2,6 +2,7 @@ package virtual
 
 import (
 	"net/netip"
+	"path/filepath"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
@@ -54,7 +55,19 @@ func (m *Member) SlowDatabase(by time.Duration) {
 // SlowDisk delays each sync of a file. The delay may be Hang.
 func (m *Member) SlowDisk(by time.Duration) { m.disk.delay("", by, vfstest.OpSync) }
 
-// Repair ends all cuts, and all delays of disks. It starts no member.
+// FillDisk leaves some bytes of the disk free. With 0 bytes, all writes to it fail.
+func (m *Member) FillDisk(free uint64) { m.disk.fill("", free) }
+
+// FillLogDisk is FillDisk for a log that has its own volume.
+func (m *Member) FillLogDisk(free uint64) { m.disk.fill(logFiles, free) }
+
+// HasPartialDatabase reports whether a part of a snapshot is on the disk.
+func (m *Member) HasPartialDatabase() bool {
+	_, err := m.disk.files.Stat(filepath.Join(m.dir, "member", "db-partial.tmp"))
+	return err == nil
+}
+
+// Repair ends all cuts, and all faults of disks. It starts no member.
 func (c *Cluster) Repair() {
 	c.net.Cut(nil)
 	for _, m := range c.Members {

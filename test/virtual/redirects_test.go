@@ -218,13 +218,21 @@ func TestAClientWithOneEndpointReadsTheHistoryOfAnIsolatedMember(t *testing.T) {
 
 // Each call begins 4 s before the end of an outage, and would succeed without redirects.
 func TestClientsThatDoNotRetryOutwaitAnOutage(t *testing.T) {
-	for _, lasts := range []time.Duration{5 * time.Second, 30 * time.Second} {
-		t.Run(lasts.String(), func(t *testing.T) {
+	for name, outage := range map[string]struct {
+		lasts time.Duration
+		ofAll bool
+	}{
+		"short":         {5 * time.Second, true},
+		"long":          {30 * time.Second, true},
+		"of one member": {5 * time.Second, false},
+	} {
+		t.Run(name, func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				c := virtual.New(t, virtual.Features{Proxy: true})
-				url := c.Followers()[0].URL()
-				c.CutAll()
-				time.Sleep(lasts - 4*time.Second)
+				m := c.Followers()[0]
+				url := m.URL()
+				c.Cut(func(a, b *virtual.Member) bool { return outage.ofAll || a == m || b == m })
+				time.Sleep(outage.lasts - 4*time.Second)
 				var calls sync.WaitGroup
 				for _, endpoint := range []string{url, c.ProxyURL()} {
 					kv := pb.NewKVClient(c.Conn(endpoint))

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
+	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/virtual"
 	"github.com/cairn-kv/cairn/test/workload"
 )
@@ -88,6 +90,43 @@ func TestAnExchangeOfTheSecretFailsNoWrite(t *testing.T) {
 		}
 		l.GoesOn(30, "m1", "m2", "m3")
 		s.finish(l)
+		require.Empty(t, l.Failed())
+	})
+}
+
+func TestARenewalOfAllCertificatesFailsNoWrite(t *testing.T) {
+	var caFile string
+	files := map[string]config.TLSConfig{} // by host; clients and peers get the same certificate
+	f := virtual.Features{TLS: true, Configure: func(_ *virtual.Member, cfg *config.Config) {
+		caFile = cfg.PeerTLS.TrustedCAFile
+		files[cfg.ListenPeerURLs[0].Hostname()] = cfg.PeerTLS
+	}}
+
+	tell(t, f, func(t *testing.T, s *story) {
+		next := certs.NewCA(t, "next")
+		oldPEM, err := os.ReadFile(caFile)
+		require.NoError(t, err)
+		nextPEM, err := os.ReadFile(next.File)
+		require.NoError(t, err)
+		trust := func(cas ...[]byte) {
+			require.NoError(t, os.WriteFile(caFile+".next", slices.Concat(cas...), 0o600))
+			require.NoError(t, os.Rename(caFile+".next", caFile))
+		}
+		l := s.load(workload.Config{OnlyNew: true}, s.Members...)
+		goOn := func() { l.GoesOn(30, "m1", "m2", "m3") }
+
+		trust(oldPEM, nextPEM)
+		goOn()
+		for host, own := range files {
+			next.Issue(t, "", []string{host}).Copy(t, own.CertFile, own.KeyFile)
+			goOn()
+		}
+		trust(nextPEM)
+		goOn()
+		s.BreakLinks() // only a new connection needs the new files
+		goOn()
+
+		l.Finish(workload.Etcd(s.k))
 		require.Empty(t, l.Failed())
 	})
 }

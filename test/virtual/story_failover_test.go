@@ -155,6 +155,32 @@ func TestASilentLeaderIsReplacedEarly(t *testing.T) {
 	})
 }
 
+func TestALostLeaderIsReplacedWithOtherTimings(t *testing.T) {
+	quick := withOptions(func(c *config.Config) { c.ElectionTimeout = 500 * time.Millisecond })
+	distant := virtual.Features{Distance: 40 * time.Millisecond}
+	for name, row := range map[string]struct {
+		features virtual.Features
+		lose     func(*virtual.Member)
+	}{
+		"a short timeout": {quick, (*virtual.Member).Unplug},
+		"a slow network":  {distant, (*virtual.Member).Crash},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tell(t, row.features, func(t *testing.T, s *story) {
+				l, leader := s.load(impatient, s.Members...), s.Leader()
+				row.lose(leader)
+				for _, m := range s.others(leader) {
+					l.GoesOn(5, m.Name)
+				}
+				leader.Crash()
+				s.Repair()
+				s.start(leader)
+				s.finish(l)
+			})
+		})
+	}
+}
+
 // The others notice the closed connections of a leader that crashes, and replace it at once.
 // cairn's client repeats its writes, and each takes effect once.
 func TestWritesOutliveCrashesOfLeaders(t *testing.T) {

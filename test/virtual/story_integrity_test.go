@@ -69,6 +69,28 @@ func TestADamagedRecordIsFoundWithinAnHour(t *testing.T) {
 	})
 }
 
+func TestCorruptionIsFoundByCompaction(t *testing.T) {
+	f := withOptions(func(cfg *config.Config) {
+		cfg.InitialCorruptCheckMaxBytes, cfg.CompactHashCheckTime = -1, time.Second
+	})
+	tell(t, f, func(t *testing.T, s *story) {
+		s.put(misread.Key, "right")
+		rev := s.put("later", "")
+		s.agree()
+		k, odd := s.at(s.Leader()), s.Followers()[0]
+		id := s.id(odd)
+		require.NoError(t, odd.Stop())
+		odd.ChangeValue("right", "wrong")
+		s.start(odd)
+		time.Sleep(5 * time.Second)
+		require.Empty(t, corruptMembers(t, k))
+
+		s.ok(k.Compact(s.ctx, rev))
+		s.await("the alarm", func() bool { return refuses(odd) })
+		require.Equal(t, []uint64{id}, corruptMembers(t, k))
+	})
+}
+
 // readsAt makes one attempt, as a client without retries does.
 func (s *story) readsAt(m *virtual.Member) func() bool {
 	kv := pb.NewKVClient(s.Conn(m.URL()))

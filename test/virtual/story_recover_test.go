@@ -142,3 +142,40 @@ func TestARecoveryBehindABrokenNetworkDestroysNothing(t *testing.T) {
 		require.Equal(t, "majority", string(s.get(s.at(s.nth(1)), "side").Kvs[0].Value))
 	})
 }
+
+// twoSurvivors leaves two of five voters. It returns first the one that may recover.
+func (s *story) twoSurvivors() (chosen, other *virtual.Member) {
+	for _, m := range s.Members[2:] {
+		m.Crash()
+	}
+	chosen, other = s.nth(0), s.nth(1)
+	s.await("one survivor names the other", func() bool {
+		chosen, other = other, chosen
+		return strings.Contains(other.PlanRecovery().Error(), "Run the command there")
+	})
+	return chosen, other
+}
+
+func TestOnlyOneOfTwoSurvivorsRecovers(t *testing.T) {
+	tell(t, piloted(5, nil), func(t *testing.T, s *story) {
+		s.twoSurvivors()
+		var outs [2]string
+		s.together(2, func(i int) { outs[i], _ = s.nth(i).Recover(s.nth(i)) })
+		require.Equal(t, 1, strings.Count(outs[0]+outs[1], "leads the cluster"), outs)
+	})
+}
+
+// The first survivor does not answer while it restarts. The second one must not take it for lost.
+func TestASurvivorRemembersThatAnotherOneHasRecovered(t *testing.T) {
+	var silence func()
+	tell(t, piloted(5, func(_ *virtual.Member, c *config.Config) {
+		c.Logger = slog.New(onLine{c.Logger.Handler(), "forcing a new", func() { silence() }})
+	}), func(t *testing.T, s *story) {
+		chosen, other := s.twoSurvivors()
+		silence = func() { s.cutOff(chosen) } // or it would tell the other one of its removal
+		s.recover(chosen)
+		chosen.Crash()
+		_, err := other.Recover(other)
+		require.ErrorContains(t, err, "another survivor has begun")
+	})
+}
