@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
+
+	"github.com/cairn-kv/cairn/test/process/launcher"
 )
 
 // labVariable names the directory for the disks of an isolated program.
@@ -53,7 +55,7 @@ func Isolate() error {
 	}
 	runtime.LockOSThread() // the keeper gets its signal when this thread ends
 	cmd := exec.Command("bash", append([]string{"-c", keeper, "keeper", self}, os.Args[1:]...)...)
-	cmd.Env = append(withoutProxies(), labVariable+"="+dir)
+	cmd.Env = append(launcher.WithoutProxies(), labVariable+"="+dir)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM,
 		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWPID, Unshareflags: syscall.CLONE_NEWNS}

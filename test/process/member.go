@@ -21,29 +21,6 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// Place is a network other than the test's own, such as a network namespace: it calls f where
-// sockets and processes that f creates belong to that network. The nil Place is the test's own
-// network.
-type Place func(f func() error) error
-
-// Do calls f in this network.
-func (p Place) Do(f func() error) error {
-	if p == nil {
-		return f()
-	}
-	return p(f)
-}
-
-// Dial connects to a TCP address.
-func (p Place) Dial(ctx context.Context, addr string) (conn net.Conn, err error) {
-	err = p.Do(func() error {
-		var d net.Dialer
-		conn, err = d.DialContext(ctx, "tcp", addr)
-		return err
-	})
-	return conn, err
-}
-
 // Member is a server with etcd's flags, and its data directory. A test may kill it and start it
 // again. Methods without an error as their result fail the test T.
 type Member struct {
@@ -183,7 +160,7 @@ func (m *Member) Stop() {
 // AwaitEnd waits until the process has ended.
 func (m *Member) AwaitEnd() {
 	m.T.Helper()
-	m.awaitEnd(m.T)
+	m.AwaitExit(m.T)
 }
 
 // Refusal starts the process, which must end with an error, and returns its output.

@@ -4,19 +4,16 @@
 package process
 
 import (
-	"bytes"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"strconv"
-	"strings"
-	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/process/launcher"
 	"github.com/cairn-kv/cairn/test/program"
-	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Binary is the server under test. Main sets it.
@@ -38,34 +35,22 @@ func Main(m *testing.M) int {
 // Link and NoteSources are those of package program.
 var Link, NoteSources = program.Link, program.NoteSources
 
-// Output collects what a process prints.
-type Output struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
+// These types are those of package launcher.
+type (
+	Server = launcher.Server
+	Place  = launcher.Place
+	Output = launcher.Output
+	Memory = launcher.Memory
+)
 
-func (o *Output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.b.Write(p)
-}
-
-func (o *Output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.b.String()
-}
-
-// Await waits until the output has a text. A failure shows the output.
-func (o *Output) Await(t testing.TB, text string) {
+// Background starts a program that is no Member, such as a proxy or a standby. It ends with the
+// test at the latest.
+func Background(t testing.TB, program string, args ...string) *Server {
 	t.Helper()
-	testtime.UntilNoError(t, strconv.Quote(text), func() error {
-		printed := o.String()
-		if !strings.Contains(printed, text) {
-			return errors.New(printed)
-		}
-		return nil
-	})
+	s := &Server{}
+	require.NoError(t, s.Exec(append([]string{program}, args...)...))
+	t.Cleanup(s.Kill)
+	return s
 }
 
 // FreeAddr reserves an address of this machine for a server until the test's process ends.

@@ -1,4 +1,6 @@
-package process
+// Package launcher is the part of package process that needs no client of etcd. The tests of
+// cairn's client import only this part, because "go mod tidy" of each user follows their imports.
+package launcher
 
 import (
 	"context"
@@ -28,7 +30,7 @@ type Server struct {
 func (s *Server) Exec(command ...string) error {
 	cmd := exec.Command(command[0], command[1:]...)
 	if cmd.Env = s.Env; s.Env == nil {
-		cmd.Env = withoutProxies()
+		cmd.Env = WithoutProxies()
 	}
 	return s.Run(cmd)
 }
@@ -64,7 +66,8 @@ func (s *Server) Poll(ctx context.Context, check func() error) error {
 	return nil
 }
 
-func withoutProxies() []string {
+// WithoutProxies returns the variables of this program, except those that name a proxy.
+func WithoutProxies() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(strings.ToLower(v), "=")
 		return strings.HasSuffix(name, "_proxy")
