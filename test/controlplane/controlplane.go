@@ -12,14 +12,16 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -33,7 +35,6 @@ type Plane struct {
 	Kubeconfig string // path
 	t          *testing.T
 	ctx        context.Context
-	dir        string
 	url        string
 	client     *http.Client
 
@@ -53,7 +54,7 @@ func Start(
 	require.NoError(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
-	p := &Plane{t: t, ctx: ctx, dir: t.TempDir(), url: "https://" + address, client: &http.Client{
+	p := &Plane{t: t, ctx: ctx, url: "https://" + address, client: &http.Client{
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}}
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
@@ -97,30 +98,31 @@ func File(t *testing.T, content string) string {
 }
 
 func (p *Plane) run(restarts bool, name string, args ...string) (stop func()) {
-	log, err := os.CreateTemp(p.dir, name)
-	require.NoError(p.t, err)
+	server := process.Server{Env: []string{}, Log: File(p.t, "")}
+	command := append([]string{filepath.Join(os.Getenv("KUBERNETES"), name)}, args...)
 	ctx, cancel := context.WithCancel(p.ctx)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		for ctx.Err() == nil {
-			cmd := exec.CommandContext(ctx, filepath.Join(os.Getenv("KUBERNETES"), name), args...)
-			cmd.Stdout, cmd.Stderr, cmd.Env = log, log, []string{}
-			if err := cmd.Run(); ctx.Err() == nil && (!restarts || cmd.Process == nil) {
-				p.t.Errorf("%s has exited: %v", name, err)
+	var supervisor sync.WaitGroup
+	supervisor.Go(func() {
+		for ctx.Err() == nil && assert.NoError(p.t, server.Exec(command...)) {
+			select {
+			case <-ctx.Done():
+				server.Kill()
+			case <-server.Ended:
+			}
+			if ctx.Err() == nil && !restarts {
+				p.t.Errorf("%s has exited: %v", name, server.Cmd.ProcessState)
 				return
 			}
 		}
-	}()
+	})
 	stop = func() {
 		cancel()
-		<-ended
+		supervisor.Wait()
 	}
 	p.t.Cleanup(func() {
 		stop()
-		_ = log.Close()
-		if out, _ := os.ReadFile(log.Name()); p.t.Failed() {
-			p.t.Logf("%s:\n%s", name, out[max(0, len(out)-2000):])
+		if p.t.Failed() {
+			p.t.Logf("%s:\n%s", name, server.LogTail())
 		}
 	})
 	return stop

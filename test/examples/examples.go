@@ -3,21 +3,18 @@
 package examples
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log"
 	"os"
-	"os/exec"
-	"path/filepath"
+	"strings"
 	"testing"
 
-	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/goroutines"
+	"github.com/cairn-kv/cairn/test/process/launcher"
 	"github.com/cairn-kv/cairn/test/program"
-	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Main is goroutines.Main with a server. It stores the server's address in endpoint.
@@ -26,44 +23,37 @@ func Main(m *testing.M, endpoint *string) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	server, address, err := startServer(dir)
+	var server launcher.Server
+	*endpoint, err = startServer(&server, dir)
 	if err != nil {
+		server.Kill()
 		log.Fatal(errors.Join(err, os.RemoveAll(dir)))
 	}
-	*endpoint = address
 	goroutines.Main(m, server.Kill, program.NoteSources, func() { _ = os.RemoveAll(dir) })
 }
 
-// startServer returns when the server serves. It has its data and its log in dir.
-func startServer(dir string) (server child.Process, address string, err error) {
+// startServer returns when the server serves.
+func startServer(server *launcher.Server, dir string) (address string, err error) {
 	cairn, err := program.Cairn()
 	if err != nil {
-		return server, "", err
+		return "", err
 	}
 	port, err := ports.Block(2)
 	if err != nil {
-		return server, "", err
+		return "", err
 	}
-	address, logFile := fmt.Sprint("127.0.0.1:", port), filepath.Join(dir, "log")
-	server, err = child.StartLogged(exec.Command(cairn, "--data-dir", filepath.Join(dir, "data"),
+	address = fmt.Sprint("127.0.0.1:", port)
+	err = server.Exec(cairn, "--data-dir", dir,
 		"--listen-client-urls", "http://"+address, "--advertise-client-urls", "http://"+address,
-		"--listen-peer-urls", fmt.Sprint("http://127.0.0.1:", port+1)), logFile)
+		"--listen-peer-urls", fmt.Sprint("http://127.0.0.1:", port+1))
 	if err != nil {
-		return server, "", err
+		return "", err
 	}
 
-	var text []byte
-	err = testtime.Poll(context.Background(), func() (err error) {
-		running := server.Running()
-		text, err = os.ReadFile(logFile)
-		if running && !bytes.Contains(text, []byte("ready to serve")) {
-			return errors.New("it is not ready")
+	return address, server.Poll(context.Background(), func() error {
+		if !strings.Contains(server.Printed(), "ready to serve") {
+			return errors.New("the server is not ready")
 		}
-		return err
+		return nil
 	})
-	if err != nil || !server.Running() {
-		server.Kill()
-		return server, "", errors.Join(err, fmt.Errorf("the server has not started:\n%s", text))
-	}
-	return server, address, nil
 }

@@ -2,13 +2,13 @@
 package goroutines
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -20,15 +20,15 @@ func Main(m *testing.M, end ...func()) {
 	for _, f := range end {
 		f()
 	}
-	var left []string
-	for end := time.Now().Add(testtime.Patience); ; {
-		if left = others(); len(left) == 0 || time.Now().After(end) {
-			break
+	err := testtime.Poll(context.Background(), func() error {
+		if left := others(); len(left) > 0 {
+			return fmt.Errorf("%d goroutines are left behind:\n\n%s",
+				len(left), strings.Join(left, "\n\n"))
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	if code == 0 && len(left) > 0 {
-		fmt.Printf("%d goroutines are left behind:\n\n%s\n", len(left), strings.Join(left, "\n\n"))
+		return nil
+	})
+	if code == 0 && err != nil {
+		fmt.Println(err)
 		code = 1
 	}
 	os.Exit(code)
@@ -46,15 +46,16 @@ func others() []string {
 // Await waits until the stack of another goroutine has all these function names. It tells a test
 // that a call has begun to wait, where testing/synctest cannot.
 func Await(t testing.TB, names ...string) {
-	buf := make([]byte, 4<<20)
-	for end := time.Now().Add(testtime.Patience); time.Now().Before(end); {
-		for stack := range strings.SplitSeq(string(buf[:runtime.Stack(buf, true)]), "\n\n") {
+	err := testtime.Poll(context.Background(), func() error {
+		for _, stack := range others() {
 			lacks := func(name string) bool { return !strings.Contains(stack, name) }
 			if !slices.ContainsFunc(names, lacks) {
-				return
+				return nil
 			}
 		}
-		time.Sleep(time.Millisecond)
+		return fmt.Errorf("no goroutine is in %v", names)
+	})
+	if err != nil {
+		t.Error(err)
 	}
-	t.Errorf("no goroutine is in %v", names)
 }
