@@ -5,55 +5,66 @@ members 3
 proxy
 K=$KP
 
-step "step 1: three instances with heartbeats through the proxy"
-for i in 1 2 3; do
-	put "/services/web/$i" value="$i" ttl=10
-	want 201
-done
-follow consumer "/services/web?recursive=true" $((index + 1))
-# Each heartbeat is a line "milliseconds status".
-beating() {
-	patience=5
-	while :; do
-		for i in 1 2 3; do
-			put "/services/web/$i" refresh=true ttl=10 prevExist=true
-			echo "$(now) $status" >>"$dir/beats"
-		done
-		sleep 0.5
+# A stalled machine can delay heartbeats until a key expires, but no key may expire before its TTL.
+# TestV2HeartbeatsThroughTheProxyOutlastTheLeader in test/virtual checks the failover's time.
+ttl=10
+safe_until=(0 0 0 0) # for each instance, in milliseconds
+
+# create NAME VALUE [FIELD...] can be repeated after a timeout: it replaces no key.
+create() {
+	put "/services/web/$1" value="$2" prevExist=false "${@:3}"
+	[[ $status == 201 || $status == 412 ]]
+}
+# beat sends a heartbeat for each instance. An instance without a key registers.
+beat() {
+	local i sent
+	for i in 1 2 3; do
+		sent=$(now)
+		put "/services/web/$i" refresh=true ttl=$ttl prevExist=true
+		if [ "$status" = 404 ]; then
+			(($(now) >= safe_until[i])) || fail "instance $i has expired before its TTL"
+			create "$i" "$i" ttl=$ttl
+			steady_since=$(now)
+		fi
+		[[ $status == 20[01] ]] || return 1
+		safe_until[i]=$((sent + ttl * 1000))
 	done
 }
-touch "$dir/beats"
-beating &
-process[beating]=$!
-three() { [ "$(grep -c ' 200$' "$dir/beats")" -ge 3 ]; }
-eventually three || fail "heartbeats fail: $(cat "$dir/beats")"
 
-step "step 2: the leader is killed, and heartbeats go on"
+step "step 1: three instances with heartbeats through the proxy"
+follow consumer "/services/web?recursive=true" 1
+eventually beat || fail "heartbeats fail: $status $body"
+eventually has_events consumer 3 || fail "the consumer has only: $(events consumer)"
+
+step "step 2: the leader is killed, and heartbeats keep the keys for longer than their TTL"
 lead=$(await_leader)
 kill9 "$lead"
-killed=$(now)
-beats_since() { awk -v t="$1" '$1 > t && $2 == 200' "$dir/beats" | wc -l; }
-six_since() { [ "$(beats_since "$1")" -ge 6 ]; }
-eventually six_since "$killed" || fail "no heartbeat succeeds: $(tail -n 5 "$dir/beats")"
+steady_since=$(now)
+outlasts_ttl() {
+	beat || return 1
+	(($(now) > steady_since + (ttl + 1) * 1000)) || return 1
+	get "/services/web?quorum=true&sorted=true"
+	[ "$(field '[.node.nodes[].value] | join(" ")')" = "1 2 3" ]
+}
+eventually outlasts_ttl || fail "heartbeats do not last: $status $body"
 
-step "step 3: the consumer goes on where it was and misses nothing"
+step "step 3: the consumer goes on where it was, misses nothing, and sees no heartbeat"
 for n in 1 2 3 4 5; do
-	put /services/web/note value=$n
-	[[ $status == 20[01] ]] || fail "status $status: $body"
+	eventually create "note$n" "$n" || fail "status $status: $body"
 done
-told consumer 5
-same "$(events consumer '.node.value' | tr '\n' ' ')" "1 2 3 4 5 "
-eventually six_since $((killed + 11000)) || fail "heartbeats do not last for longer than the TTL"
-get "/services/web?quorum=true&sorted=true"
-want 200 '[.node.nodes[].value] | join(" ")' "1 2 3 5"
-told consumer 5
-end KILL beating
+eventually grep -q note5 "$dir/consumer.events" || fail "the consumer has only: $(events consumer)"
+seen() { events consumer "select(.node.key | contains(\"/web/$1\")) | $2" | xargs; }
+same "$(seen note .node.value)" "1 2 3 4 5"
+for i in 1 2 3; do
+	seen "$i" .action | grep -qxE 'create( expire create)*( expire)?' ||
+		fail "wrong events of instance $i: $(events consumer)"
+done
 
 step "step 4: the killed member has the same when it is back"
 start "$lead"
 list() { curl -s "${client[$1]}/v2/keys/services?recursive=true&sorted=true" | jq -c 'del(.. | .ttl?)'; }
 other=$([ "$lead" = m1 ] && echo m2 || echo m1)
-caught_up() { [ "$(list "$lead")" = "$(list "$other")" ]; }
+caught_up() { list "$lead" | grep -q note5 && [ "$(list "$lead")" = "$(list "$other")" ]; }
 eventually caught_up || fail "$lead lists $(list "$lead"), $other $(list "$other")"
 health() { ETCDCTL_API=2 "$binary" ctl --endpoints "${client[$other]}" cluster-health; }
 eventually eval 'health | grep -qx "cluster is healthy"' || fail "$(health)"
