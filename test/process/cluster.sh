@@ -133,7 +133,8 @@ leader() {
 	local m
 	for m in "${1:-}" m1 m2 m3; do
 		if [ -z "$m" ] || [ -z "${process[$m]:-}" ]; then continue; fi
-		curl -sf -m 2 "${client[$m]}/v2/members/leader" | jq -er .name && return
+		# "jq -e" of jq 1.6 would succeed without any input.
+		curl -sf -m 2 "${client[$m]}/v2/members/leader" | jq -r '.name // empty' | grep . && return
 	done
 	return 1
 }
@@ -154,7 +155,7 @@ proxied() { [ "$(curl -s -m 2 "${client[P]}/v2/config/local/proxy" | jq '.endpoi
 # req METHOD URL [CURL OPTION...]: sends one request. The response is in $status, $index (X-Etcd-Index) and $body.
 req() {
 	local out began=$SECONDS
-	out=$(curl -s -m "${patience:-$PATIENCE}" -X "$1" -w '\n%{http_code} %header{x-etcd-index}' "${@:2}")
+	out=$(curl -s -m "$PATIENCE" -X "$1" -w '\n%{http_code} %header{x-etcd-index}' "${@:2}")
 	status="" index="" took=$((SECONDS - began))
 	read -r status index <<<"${out##*$'\n'}"
 	body=${out%$'\n'*}

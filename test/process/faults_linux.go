@@ -1,11 +1,13 @@
 package process
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"strings"
+	"path/filepath"
+	"slices"
 
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -32,8 +34,7 @@ func ChangeSyncsOf(files []string, how string, pids ...int) (undo func(), err er
 	ctx, giveUp := context.WithCancel(context.Background())
 	defer giveUp()
 	err = testtime.Poll(ctx, func() error {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pids[0])) // it may have ended
-		if !strings.Contains(string(status), "TracerPid:\t0\n") {
+		if !slices.ContainsFunc(pids, hasUntracedThread) {
 			return nil
 		}
 		if !strace.Running() {
@@ -46,6 +47,17 @@ func ChangeSyncsOf(files []string, how string, pids ...int) (undo func(), err er
 		return nil, err
 	}
 	return strace.Kill, nil
+}
+
+// hasUntracedThread reports whether a sync of the process could still escape strace, which attaches
+// to one thread after the other.
+func hasUntracedThread(pid int) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+	return slices.ContainsFunc(threads, func(file string) bool {
+		status, _ := os.ReadFile(file) // the fault may have ended the process
+		isZombie := bytes.Contains(status, []byte("State:\tZ"))
+		return !isZombie && bytes.Contains(status, []byte("TracerPid:\t0\n"))
+	})
 }
 
 // BurnCPU keeps a number of processes busy, until undo is called.

@@ -158,6 +158,11 @@ func (g *Group) Agree() {
 		return true
 	}
 	testtime.Until(g.T, "the same index on all members", same)
+	g.requireSameData(rev)
+}
+
+func (g *Group) requireSameData(rev int64) {
+	g.T.Helper()
 	hashes := map[uint32]string{}
 	for _, m := range g.Members {
 		h, err := m.Connect().HashKV(testtime.Context(g.T), m.URL(), rev)

@@ -142,7 +142,7 @@ func (m *Member) Alive() {
 	m.T.Helper()
 	select {
 	case <-m.Ended:
-		m.T.Fatalf("member %s has ended (%v): %s", m.Name, m.Cmd.ProcessState, m.Out)
+		m.T.Fatalf("member %s has ended (%v): %s", m.Name, m.Cmd.ProcessState, m.Printed())
 	default:
 	}
 }
@@ -169,7 +169,7 @@ func (m *Member) Refusal(flags ...string) string {
 	m.Launch(flags...)
 	m.AwaitEnd()
 	if m.Cmd.ProcessState.Success() {
-		m.T.Fatalf("member %s ended without an error: %s", m.Name, m.Out)
+		m.T.Fatalf("member %s ended without an error: %s", m.Name, m.Printed())
 	}
-	return m.Out.String()
+	return m.Printed()
 }

@@ -76,6 +76,7 @@ func TestAPauseLosesNothing(t *testing.T) {
 		l := &Link{Dial: dialEcho}
 		c, start := connect(t, l), time.Now()
 		l.Pause()
+		time.AfterFunc(time.Minute, l.Pause) // one Mend ends both
 		time.AfterFunc(time.Hour, l.Mend)
 		send(t, c, "x")
 		expect(t, c, "x")
@@ -106,5 +107,18 @@ func TestClientsShareTheUploadRate(t *testing.T) {
 		expect(t, a, "1234")
 		expect(t, b, "56")
 		require.Equal(t, 3*time.Second, time.Since(start))
+	})
+}
+
+func TestAClientSeesTheEndOfItsServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, server := net.Pipe()
+		dial := func(context.Context, string) (net.Conn, error) { return near, nil }
+		c := connect(t, &Link{Dial: dial, Delay: time.Second})
+		send(t, server, "bye")
+		require.NoError(t, server.Close())
+		got, err := io.ReadAll(c)
+		require.NoError(t, err)
+		require.Equal(t, "bye", string(got))
 	})
 }

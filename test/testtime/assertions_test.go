@@ -17,3 +17,7 @@ func TestAFailedAssertionEndsOnlyItsAttempt(t *testing.T) {
 	require.NoError(t, check())
 	require.Equal(t, 1, finished)
 }
+
+func TestAFailureWithoutAMessageCounts(t *testing.T) {
+	require.Error(t, Assertions(require.TestingT.FailNow)())
+}

@@ -1,7 +1,9 @@
 package testtime
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,5 +54,20 @@ func TestWithinKeepsItsLimit(t *testing.T) {
 		Within(recorder, time.Minute, "a leader", isLate)
 		require.Contains(t, recorder.failure, "a leader")
 		Within(t, firstPause, "a leader", isLate)
+	})
+}
+
+func TestAPollEndsWithItsContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		require.ErrorIs(t, Poll(ctx, func() error { return io.EOF }), context.Canceled)
+	})
+}
+
+func TestACleanupCanWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		goal := time.Now().Add(time.Second)
+		t.Cleanup(func() { Until(t, "the goal", func() bool { return time.Now().After(goal) }) })
 	})
 }

@@ -81,7 +81,9 @@ query() { timeout $PATIENCE psql -qtAX -h 127.0.0.1 -p "${sql[$1]}" -U super -d 
 
 # state NAME ROLE: checks the role of a PostgreSQL server in the v2 API. Patroni writes it there.
 state() {
-	curl -s -m 2 "$K3/service/story/members/$1" | jq -e --arg r "$2" '.node.value | fromjson | .role == $r and .state == "running"' >/dev/null 2>&1
+	curl -s -m 2 "$K3/service/story/members/$1" |
+		jq -ne --arg r "$2" 'input.node.value | fromjson | .role == $r and .state == "running"' \
+			>/dev/null 2>&1
 }
 leads() {
 	[ "$(curl -s -m 2 "$K3/service/story/leader" | jq -r .node.value)" = "$1" ] && state "$1" master && [ "$(query "$1" 'select pg_is_in_recovery()')" = f ]

@@ -2,6 +2,7 @@ package objectstest
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,4 +39,26 @@ func TestADelayEndsWithItsContextButAHangDoesNot(t *testing.T) {
 		require.NoError(t, s.Create(ctx, "b", nil))
 		require.Equal(t, time.Hour+90*time.Second, time.Since(start))
 	})
+}
+
+func TestEachMethodCanFail(t *testing.T) {
+	for _, faulty := range []Method{Create, Get, List, Delete} {
+		s, ctx := Wrap(NewMemory(), Fail(objects.ErrRefused).On(faulty)), t.Context()
+		results := map[Method]error{Create: s.Create(ctx, "a", nil)}
+		_, results[Get] = s.Get(ctx, "a")
+		_, results[List] = s.List(ctx, "", "")
+		results[Delete] = s.Delete(ctx, "a")
+		for method, err := range results {
+			require.Equal(t, method == faulty, errors.Is(err, objects.ErrRefused), method)
+		}
+	}
+}
+
+func TestASnapshotKeepsWhatTheStoreLoses(t *testing.T) {
+	s := NewMemory()
+	require.NoError(t, s.Create(t.Context(), "a/log/1", nil))
+	before := s.Snapshot()
+	s.Lose("log")
+	require.Empty(t, s.Objects)
+	require.Contains(t, before.Objects, "a/log/1")
 }
