@@ -39,6 +39,7 @@ suite change 2
 step broken real 1 tests/broken breaks
 step small real "${MINUTES:-1}" tests/small built small ${ARGUMENT:-}
 step other idle 1 tests/other built other
+[ -z "${ALONE:-}" ] || step whole alone 1 - true
 suite release 3
 step large real 1 tests/large built large
 suite nightly 12
@@ -57,6 +58,7 @@ step user1 real 1 - bad_build
 step user2 idle 1 - bad_build
 step late real 0 - sleep 1.1
 step policy idle 1 - bash -c 'chrt --pid $$'
+step settings real 1 - eval 'echo "fresh=$fresh flags=${GOFLAGS:-}"'
 suite lanes
 for n in 1 2; do
 	step real$n real 1 - holds real
@@ -246,4 +248,18 @@ SEED=$seed runs 1 "seed $seed" finds
 SEED=7 runs 0 'seed 7' finds
 runs 2 '' search 1
 runs 2 '' search soon
+
+# A failure cancels a pass at the same commit.
+runs 0 first first
+FAIL=first runs 1 first first
+runs 0 first nightly-since "$released"
+
+# A step that is run by its name uses no cache. The lane "real" runs one package at a time.
+runs 0 '' settings
+prints '^fresh=1 '
+prints ' -p=1 '
+
+# A step that runs alone counts for the budget of a lane.
+ALONE=1 runs 2 ''
+prints 'the lane real of change needs 3 minutes'
 echo "ok  	.ci/runner.sh"

@@ -87,10 +87,14 @@ test -s "$logs/long.failed"
 echo 'Another line.' >>CHANGELOG.md
 git commit -qam third
 attempt promises long
+attempt records ''
+MAKEFLAGS=--ignore-errors attempt promises ''
 attempt none ''
 expect "the released version" '0.2.0 v0.2.0 "0.2.0"' "$(versions_at v0.2.0)"
 expect "the next version" '0.3.0-dev v0.3.0-dev "0.3.0-dev"' "$(versions_at HEAD)"
 expect "the tagged commit" "release: 0.2.0" "$(git log -1 --format=%s v0.2.0)"
 expect "the parent of the branch" "$(git rev-parse 'v0.2.0^{}')" "$(git rev-parse HEAD^)"
 expect "the number of working trees" 1 "$(git worktree list | wc -l)"
+version=0.1.5
+refused 'the last release is 0.2.0'
 echo "ok  	tools/release.sh"
