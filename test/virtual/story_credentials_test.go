@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -113,7 +114,18 @@ func TestARenewalOfAllCertificatesFailsNoWrite(t *testing.T) {
 			require.NoError(t, os.Rename(caFile+".next", caFile))
 		}
 		l := s.load(workload.Config{OnlyNew: true}, s.Members...)
-		goOn := func() { l.GoesOn(30, "m1", "m2", "m3") }
+		web := s.HTTP()
+		clientTLS := web.Transport.(*http.Transport).TLSClientConfig
+		clientTLS.RootCAs = next.Pool().Clone()
+		require.True(t, clientTLS.RootCAs.AppendCertsFromPEM(oldPEM))
+		goOn := func() {
+			for _, m := range s.Members { // the port for clients reads its files only for a new one
+				r, err := web.Get(m.URL() + "/version")
+				require.NoError(t, err)
+				require.NoError(t, r.Body.Close())
+			}
+			l.GoesOn(30, "m1", "m2", "m3")
+		}
 
 		trust(oldPEM, nextPEM)
 		goOn()
@@ -122,6 +134,7 @@ func TestARenewalOfAllCertificatesFailsNoWrite(t *testing.T) {
 			goOn()
 		}
 		trust(nextPEM)
+		clientTLS.RootCAs = next.Pool() // fails if a member still shows its old certificate
 		goOn()
 		s.BreakLinks() // only a new connection needs the new files
 		goOn()

@@ -7,8 +7,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/test/virtual"
 )
@@ -78,6 +81,10 @@ func TestAFullDiskStopsOnlyItsMember(t *testing.T) {
 				_, err := own.Put(s.ctx, "refused", "")
 				require.ErrorIs(t, err, rpctypes.ErrNoSpace)
 				s.get(own, "any", clientv3.WithSerializable())
+				_, err = pb.NewKVClient(own.ActiveConnection()).Range(s.within(time.Second),
+					&pb.RangeRequest{Key: []byte("any")})
+				require.Equal(t, codes.Unavailable, status.Code(err), err)
+
 				_, health := full.Get("/health")
 				require.Contains(t, health, "DISK FULL")
 				_, health = well.Get("/health")

@@ -161,15 +161,21 @@ func TestALostLeaderIsReplacedWithOtherTimings(t *testing.T) {
 	for name, row := range map[string]struct {
 		features virtual.Features
 		lose     func(*virtual.Member)
+		vote     time.Duration // the longest wait for one vote: two election timeouts
 	}{
-		"a short timeout": {quick, (*virtual.Member).Unplug},
-		"a slow network":  {distant, (*virtual.Member).Crash},
+		"a short timeout": {quick, (*virtual.Member).Unplug, time.Second},
+		"a slow network":  {distant, (*virtual.Member).Crash, 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tell(t, row.features, func(t *testing.T, s *story) {
 				l, leader := s.load(impatient, s.Members...), s.Leader()
+				others, term := s.others(leader), s.status(leader).RaftTerm
 				row.lose(leader)
-				for _, m := range s.others(leader) {
+				outage := s.resumed(others...)
+				votes := time.Duration(s.status(others[0]).RaftTerm - term) // one may be split
+				require.Less(t, outage, 500*time.Millisecond+votes*row.vote)
+
+				for _, m := range others {
 					l.GoesOn(5, m.Name)
 				}
 				leader.Crash()
@@ -427,19 +433,23 @@ func TestASnapshotCostsNoWriteAndNoElection(t *testing.T) {
 	tell(t, f, func(t *testing.T, s *story) {
 		leader, behind := s.Leader(), s.Followers()[0]
 		term := s.status(leader).RaftTerm
-		behind.Crash()
-		time.Sleep(6 * time.Second) // the leader gives the connections up
-
 		l := startLoad(t, workload.Config{OnlyNew: true})
-		for range 4 {
-			l.Add("", workload.Etcd(s.at(leader)))
-		}
-		l.GoesOn(1500)
-		s.start(behind)
-		s.logged(behind, "installed a snapshot")
+		for round := range 2 {
+			behind.Crash()
+			time.Sleep(6 * time.Second) // the leader gives the connections up
 
-		s.finish(l)
-		require.Empty(t, l.Failed())
-		require.Equal(t, term, s.status(leader).RaftTerm)
+			for range 4 {
+				l.Add("", workload.Etcd(s.at(leader)))
+			}
+			l.GoesOn(1500)
+			s.start(behind)
+			s.await("a snapshot", func() bool {
+				return strings.Count(s.log(behind).String(), "installed a snapshot") > round
+			})
+
+			s.finish(l)
+			require.Empty(t, l.Failed())
+			require.Equal(t, term, s.status(leader).RaftTerm)
+		}
 	})
 }
