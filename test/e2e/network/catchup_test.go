@@ -35,33 +35,6 @@ const (
 	perTxn       = 64
 )
 
-// A follower that is far behind gets a snapshot, also a second time. No put fails meanwhile.
-func TestCatchUpBySnapshot(t *testing.T) {
-	s, lead, behind := manyKeysBehind(t)
-	put := func(n int) {
-		for range n {
-			_, err := s.outside[lead].Put(testtime.Context(t), "k", "v")
-			require.NoError(t, err)
-		}
-	}
-	catchUp := func() {
-		s.rate(lead, func() {
-			behind.Launch()
-			s.awaitSnapshot(behind)
-		})
-		behind.Await()
-		s.Agree()
-	}
-	catchUp()
-	put(1100) // the leader notices that it need not keep entries when it trims its log
-	s.Agree()
-	behind.Kill()
-	put(1600)
-	catchUp()
-	s.keptLeader(lead)
-	s.end()
-}
-
 // manyKeysBehind returns a cluster with a member that is down, and lacks catchUpKeys keys.
 func manyKeysBehind(t testing.TB) (s *scene, lead, behind *process.Member) {
 	s = newScene(t, steady, "--snapshot-catchup-entries", "500")

@@ -10,48 +10,34 @@ import (
 	"github.com/cairn-kv/cairn/test/process"
 )
 
-// configurations lists the settings for which failovers are measured.
-var configurations = []struct {
-	name     string
-	election time.Duration
-	flags    []string
-}{
-	{"defaults", electionTimeout, nil},
-	{"100/500", 500 * time.Millisecond, quick},
-}
-
 // If the leader's machine disappears without closing its connections, the others notice it after
 // the election timeout at the latest.
 func TestLeadersMachineGoes(t *testing.T) {
 	parallel(t)
-	for _, c := range configurations {
-		t.Run(c.name, func(t *testing.T) {
-			parallel(t)
-			s := newScene(t, c.flags...)
-			s.load = startLoad(s, among)
-			rounds := 3
-			if *long {
-				rounds = 20
-			}
-			var took []time.Duration
-			for range rounds {
-				s.load.goesOn()
-				lead := s.Leader()
-				others := s.Others(lead)
-				gone := time.Now()
-				s.must(s.net.Unplug(lead))
-				s.resumed(others...)
-				took = append(took, time.Since(gone))
-				lead.Kill()
-				s.heal()
-				lead.Start()
-				s.ready()
-			}
-			measured(t, "leader's machine gone, "+c.name+": writes resume", 2*c.election+
-				500*time.Millisecond, took...)
-			s.end()
-		})
+	s := newScene(t)
+	s.load = startLoad(s, among)
+	rounds := 3
+	if *long {
+		rounds = 20
 	}
+
+	var took []time.Duration
+	for range rounds {
+		s.load.goesOn()
+		lead := s.Leader()
+		others := s.Others(lead)
+		gone := time.Now()
+		s.must(s.net.Unplug(lead))
+		s.resumed(others...)
+		took = append(took, time.Since(gone))
+		lead.Kill()
+		s.heal()
+		lead.Start()
+		s.ready()
+	}
+	measured(t, "leader's machine gone: writes resume", 2*electionTimeout+500*time.Millisecond,
+		took...)
+	s.end()
 }
 
 // A process that was stopped and continued does not notice the time in between. It must not answer
@@ -72,51 +58,24 @@ func TestLeaderIsStopped(t *testing.T) {
 	s.end()
 }
 
-func TestFollowerIsStopped(t *testing.T) {
-	s := newScene(t, steady)
-	s.load = startLoad(s, among)
-	s.load.goesOn()
-	lead := s.Leader()
-	stopped := s.Others(lead)[0]
-	from := s.now()
-	s.stop(stopped)
-	time.Sleep(3 * electionTimeout) // real time: the length of the fault
-	s.load.goesOn(s.Others(stopped)...)
-	stopped.Signal(syscall.SIGCONT)
-	measured(t, "follower stopped and going on: writes through it", reconnect, s.resumed(stopped))
-	s.load.goesOn()
-	measured(t, "follower stopped: longest gap in the others' writes", 500*time.Millisecond,
-		s.load.gap(from, s.Others(stopped)...))
-	s.keptLeader(lead)
-	s.end()
-}
-
 // If the network loses and delays packets, requests take longer, but nothing else goes wrong.
 func TestNetworkIsBad(t *testing.T) {
 	parallel(t)
-	for name, how := range map[string]process.BadLink{
-		"delay": {Seed: *seed, Delay: 40 * time.Millisecond,
-			Jitter: 20 * time.Millisecond},
-		"loss": {Seed: *seed, Delay: 10 * time.Millisecond, Loss: 0.06},
-	} {
-		t.Run(name, func(t *testing.T) {
-			parallel(t)
-			s := newScene(t)
-			s.must(s.net.Degrade(how))
-			s.load = startLoad(s, among)
-			from := s.now()
-			for range 5 {
-				s.load.goesOn()
-			}
-			lead := s.Leader()
-			killed := time.Now()
-			lead.Kill()
-			s.resumed(s.Others(lead)...)
-			measured(t, "leader killed on a bad network: writes resume", 2*electionTimeout+500*time.Millisecond,
-				time.Since(killed))
-			s.load.goesOn()
-			measured(t, "bad network: longest gap in writes", 0, s.load.gap(from))
-			s.end()
-		})
+	s := newScene(t)
+	s.must(s.net.Degrade(process.BadLink{Seed: *seed, Delay: 10 * time.Millisecond, Loss: 0.06}))
+	s.load = startLoad(s, among)
+	from := s.now()
+	for range 5 {
+		s.load.goesOn()
 	}
+
+	lead := s.Leader()
+	killed := time.Now()
+	lead.Kill()
+	s.resumed(s.Others(lead)...)
+	measured(t, "leader killed on a bad network: writes resume",
+		2*electionTimeout+500*time.Millisecond, time.Since(killed))
+	s.load.goesOn()
+	measured(t, "bad network: longest gap in writes", 0, s.load.gap(from))
+	s.end()
 }

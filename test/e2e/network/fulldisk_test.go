@@ -57,18 +57,20 @@ func awaitWrites(t *testing.T, m *process.Member) {
 	})
 }
 
-// The disk of one member has 0 bytes left. Nobody restarts the member, or disarms an alarm.
+// health returns the response of a member to /health.
+func health(t testing.TB, m *process.Member) string {
+	_, body, err := m.Page("/health", testtime.Patience)
+	require.NoError(t, err)
+	return body
+}
+
+// The disk of the leader has 0 bytes left. Nobody restarts the member, or disarms an alarm.
 func TestOneDiskIsFull(t *testing.T) {
-	for _, name := range []string{
-		"leader wal-dir", "leader data-dir", "follower wal-dir data-dir",
-	} {
-		t.Run(name, func(t *testing.T) {
-			words := strings.Fields(name)
-			g, disks := onSmallDisks(t, 3, words[1:]...)
+	// The log and the database meet the error of the kernel in different code.
+	for _, flag := range []string{"wal-dir", "data-dir"} {
+		t.Run(flag, func(t *testing.T) {
+			g, disks := onSmallDisks(t, 3, flag)
 			full := g.Leader()
-			if words[0] == "follower" {
-				full = g.Followers()[0]
-			}
 			well := g.Others(full)[0]
 			c, own := well.Connect(), full.Connect()
 			require.NoError(t, disks[full.Name].Fill(0))

@@ -13,8 +13,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/cairn-kv/cairn/test/process"
 )
 
 // figures has the measured times of this run, for the table at its end.
@@ -41,14 +39,6 @@ func measured(t testing.TB, what string, bound time.Duration, took ...time.Durat
 	t.Logf("%s: %v, bound %s", what, took, limit)
 	if *strict && bound > 0 {
 		require.LessOrEqual(t, took[len(took)-1], bound, what)
-	}
-}
-
-// keptLeader checks the leader only with -strict: a busy machine can cause an election.
-func (s *scene) keptLeader(lead *process.Member) {
-	s.t.Helper()
-	if *strict {
-		require.Equal(s.t, lead.Name, s.Leader().Name, "the leader has changed")
 	}
 }
 

@@ -22,13 +22,7 @@ import (
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
-const (
-	heartbeat       = 100 * time.Millisecond
-	electionTimeout = time.Second // etcd's default
-)
-
-// quick has a short, fixed election timeout.
-var quick = []string{"--heartbeat-interval", "100", "--election-timeout", "500"}
+const electionTimeout = time.Second // etcd's default
 
 // steady is for tests that require the same leader, also on a busy machine.
 const steady = "--election-timeout=1000"
@@ -59,7 +53,6 @@ type onDisk int
 const (
 	nothing onDisk = iota
 	everything
-	onlyLog
 )
 
 // newScene starts three members. It skips the test if this machine cannot run a lab.
@@ -79,14 +72,9 @@ func stage(t testing.TB, own onDisk, flags ...string) *scene {
 	for _, name := range []string{"a", "b", "c"} {
 		m := &process.Member{T: t, Name: name, Dir: filepath.Join(t.TempDir(), name), Flags: flags}
 		s.must(s.net.Add(m))
-		if own != nothing {
+		if own == everything {
 			s.disks[m] = newDisk(t, diskBytes)
-		}
-		switch own {
-		case everything:
 			m.Dir = filepath.Join(s.disks[m].Path, "data")
-		case onlyLog:
-			m.Flags = append([]string{"--wal-dir", filepath.Join(s.disks[m].Path, "wal")}, flags...)
 		}
 		s.Members = append(s.Members, m)
 	}

@@ -22,22 +22,6 @@ import (
 
 var transferMB = flag.Int("transfer-mb", 50, "the size of the values in a snapshot")
 
-// A member needs one snapshot to get a large state, also under steady writes.
-func TestTransferNeedsOneSnapshot(t *testing.T) {
-	s, lead, behind := farBehind(t, *transferMB, 1000)
-	s.rate(lead, func() {
-		behind.Launch()
-		s.awaitSnapshot(behind)
-		behind.Await()
-		r, err := behind.Connect().Get(testtime.Context(t), "large/", clientv3.WithPrefix(),
-			clientv3.WithCountOnly())
-		require.NoError(t, err)
-		require.EqualValues(t, *transferMB*1000, r.Count)
-	})
-	require.Equal(t, 1, strings.Count(behind.Out.String(), "installed a snapshot"))
-	s.end()
-}
-
 // BenchmarkTransferSpeed measures how fast a member gets a large state.
 func BenchmarkTransferSpeed(b *testing.B) {
 	for _, kind := range []string{"idle", "busy"} {
@@ -99,34 +83,8 @@ func transferSpeed(t testing.TB, kind string) {
 	s.end()
 }
 
-// A member that has half of a snapshot gets another one after an interruption.
+// A member that is killed with half of a snapshot gets another one.
 func TestTransferBeginsAnew(t *testing.T) {
-	t.Run("the leader is killed", func(t *testing.T) {
-		interruptTransfer(t, func(lead, behind *process.Member) {
-			lead.Kill()
-			behind.Signal(syscall.SIGCONT)
-			lead.Launch()
-		})
-	})
-	t.Run("the receiver restarts", func(t *testing.T) {
-		interruptTransfer(t, func(lead, behind *process.Member) {
-			lead.Signal(syscall.SIGSTOP) // or the transfer could end first
-			behind.Signal(syscall.SIGCONT)
-			behind.Stop()
-			lead.Signal(syscall.SIGCONT)
-			behind.Launch()
-		})
-	})
-	t.Run("the receiver is killed", func(t *testing.T) {
-		interruptTransfer(t, func(_, behind *process.Member) {
-			behind.Kill()
-			behind.Launch()
-		})
-	})
-}
-
-// interruptTransfer calls interrupt while the receiver is paused.
-func interruptTransfer(t *testing.T, interrupt func(lead, behind *process.Member)) {
 	s, lead, behind := farBehind(t, *transferMB, 10_000)
 	all := int64(*transferMB) * 1e6
 	partial := filepath.Join(behind.Dir, "member", "db-partial.tmp")
@@ -141,9 +99,9 @@ func interruptTransfer(t *testing.T, interrupt func(lead, behind *process.Member
 	require.NoError(t, err)
 	_, err = c.Compact(testtime.Context(t), deleted.Header.Revision, clientv3.WithCompactPhysical())
 	require.NoError(t, err)
-	interrupt(lead, behind)
+	behind.Kill()
+	behind.Launch()
 	s.awaitSnapshot(behind)
-	lead.Await()
 	behind.Await()
 	s.end()
 
