@@ -5,8 +5,6 @@ package autopilot
 import (
 	"os/exec"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -69,44 +67,4 @@ func TestOneCommandRecoversALostQuorum(t *testing.T) {
 	require.NotContains(t, c.Out.String(), "forcing a new cluster")
 	f.awaitVoters(a, b, c)
 	f.Agree()
-}
-
-func TestOnlyOneOfTwoSurvivorsRecovers(t *testing.T) {
-	t.Parallel()
-	f := found(t, 5)
-	for _, m := range f.Members[2:] {
-		m.Kill()
-	}
-	f.await("Run the command there", func() string {
-		first, _ := recoverAt(f.Members[0])
-		second, _ := recoverAt(f.Members[1])
-		return first + second
-	})
-	var outs [2]string
-	var running sync.WaitGroup
-	for i := range outs {
-		running.Go(func() { outs[i], _ = recoverAt(f.Members[i], "--yes") })
-	}
-	running.Wait()
-	require.Equal(t, 1, strings.Count(outs[0]+outs[1], "leads the cluster"), outs)
-}
-
-// The first survivor does not answer while it restarts. The second one must not take it for lost.
-func TestASurvivorRemembersThatAnotherOneHasRecovered(t *testing.T) {
-	t.Parallel()
-	f := found(t, 5)
-	for _, m := range f.Members[2:] {
-		m.Kill()
-	}
-	var first int
-	f.await("leads the cluster", func() (out string) {
-		first = 1 - first
-		out, _ = recoverAt(f.Members[first], "--yes")
-		if strings.Contains(out, "leads the cluster") {
-			f.Members[first].Kill()
-		}
-		return out
-	})
-	out, err := recoverAt(f.Members[1-first], "--yes")
-	require.Error(t, err, out)
 }

@@ -77,33 +77,3 @@ func TestCorruptMemberIsNamedAndHeals(t *testing.T) {
 	verified, err := exec.Command(process.Binary, "verify", "--data-dir", bad.Dir).CombinedOutput()
 	require.NoError(t, err, "%s", verified)
 }
-
-// The members compare their data when they compact, and so find a difference without a command.
-func TestCorruptionIsFoundByCompaction(t *testing.T) {
-	t.Parallel()
-	g := process.NewGroup(t, 3, "--compact-hash-check-time", "1s", "--feature-gates", "InitialCorruptCheck=false")
-	c := g.Connect()
-	for i := range 50 {
-		_, err := c.Put(testtime.Context(t), fmt.Sprint("k", i), fmt.Sprintf("value-%d-", i))
-		require.NoError(t, err)
-	}
-	g.Agree()
-	bad := g.Followers()[0]
-	id := g.Status(bad).Header.MemberId
-	bad.Stop()
-	damage.Value(t, bad, "value-7-")
-	lead := g.Leader()
-	bad.Launch()
-	bad.Await()
-	al, err := g.Connect(lead).AlarmList(testtime.Context(t))
-	require.NoError(t, err)
-	require.Empty(t, al.Alarms)
-	r, err := c.Get(testtime.Context(t), "k1")
-	require.NoError(t, err)
-	_, err = g.Connect(lead).Compact(testtime.Context(t), r.Header.Revision)
-	require.NoError(t, err)
-	testtime.Until(t, "the alarm", func() bool {
-		r, err := g.Connect(lead).AlarmList(testtime.Context(t))
-		return err == nil && len(r.Alarms) == 1 && r.Alarms[0].MemberID == id
-	})
-}

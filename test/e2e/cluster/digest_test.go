@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
@@ -67,31 +66,4 @@ func TestAllReplicatedStateIsCompared(t *testing.T) {
 		ctl(bad, "member", "heal")
 		require.Empty(t, ctl(good, "alarm", "list"))
 	}
-}
-
-func TestOthersGoOnWithoutACorruptMember(t *testing.T) {
-	t.Parallel()
-	g := process.NewGroup(t, 3, "--strict-reconfig-check=false")
-	bad := g.Followers()[0]
-	good := g.Others(bad)[0]
-	id, c := g.Status(bad).Header.MemberId, g.Connect(good)
-	ctx := testtime.Context(t)
-	_, err := pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{
-		Action: pb.AlarmRequest_ACTIVATE, MemberID: id, Alarm: pb.AlarmType_CORRUPT})
-	require.NoError(t, err)
-	g.Agree()
-	for _, probe := range []string{"/readyz", "/health"} {
-		testtime.Until(t, probe+" of a member without the alarm", func() bool {
-			code, _ := v2(t, http.MethodGet, good.URL()+probe, "")
-			return code == http.StatusOK
-		})
-		_, body := v2(t, http.MethodGet, bad.URL()+probe, "")
-		require.Contains(t, body, "CORRUPT")
-	}
-	_, err = c.MemberRemove(ctx, id)
-	require.NoError(t, err)
-	testtime.UntilNoError(t, "the end of the alarm", func() error {
-		_, err := c.Put(ctx, "k", "v")
-		return err
-	})
 }

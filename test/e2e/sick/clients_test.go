@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/faultlab"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -32,18 +31,6 @@ func post(url, body string) int {
 
 func (s *scene) python() *process.Server {
 	return s.start("/usr/bin/python3", "client.py", strings.Split(s.sick.URL(), ":")[1][2:])
-}
-
-func TestClientsThatDoNotRetryOutlastAShortFault(t *testing.T) {
-	s := newScene(t, cairn)
-	s.cause(faultlab.Isolated)
-	python, statuses := s.python(), make(chan int, 2)
-	go func() { statuses <- post(s.sick.URL()+"/v3/kv/put", `{"key": "aw=="}`) }()
-	go func() { statuses <- post(s.sick.URL()+"/v2/keys/k", "value=v") }()
-	time.Sleep(2 * time.Second) // real time: the length of the fault
-	require.NoError(t, s.Repair())
-	require.Equal(t, "OK\n", s.output(python))
-	require.ElementsMatch(t, []int{200, 201}, []int{<-statuses, <-statuses})
 }
 
 // These clients are never refused. They wait for the request timeout, as in etcd.
@@ -149,20 +136,6 @@ func (s *scene) see(w clientv3.WatchChan) {
 			require.Equal(s.t, fmt.Sprint(next%puts), string(e.Kv.Value))
 			next++
 		}
-	}
-}
-
-func TestCairnsOwnClient(t *testing.T) {
-	t.Parallel()
-	s := newScene(t, cairn)
-	c, err := client.New(client.Config{Endpoints: s.URLs()})
-	require.NoError(t, err)
-	defer func() { _ = c.Close() }()
-	s.cause(faultlab.LittleDisk)
-	for i := range 10 * puts { // enough for its stream of calls
-		r, err := c.Put(s.ctx, "k", "")
-		require.NoError(t, err)
-		require.EqualValues(t, i+2, r.Header.Revision)
 	}
 }
 

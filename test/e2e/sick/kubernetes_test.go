@@ -46,6 +46,8 @@ func (k *controlPlane) deploy(name string) {
 	k.api.AwaitText("/api/v1/namespaces/default/pods?labelSelector=a="+name, "Unschedulable")
 }
 
+// A busy machine can make writes time out. So TestAnIsolatedFollowerCostsAtMostTwoWrites of
+// test/virtual limits their number.
 func TestKubernetesBesideAnIsolatedFollower(t *testing.T) {
 	store := cairn
 	if *onEtcd {
@@ -75,5 +77,4 @@ func TestKubernetesBesideAnIsolatedFollower(t *testing.T) {
 	writes.Wait()
 	t.Logf("of 240 writes, %d have failed, and %d took more than 1 s", failed.Load(), slow.Load())
 	k.deploy("meanwhile")
-	require.LessOrEqual(t, int(failed.Load()), 2)
 }
