@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -50,7 +51,8 @@ func (f fileSet) flags(prefix string) []string {
 }
 
 // TestEverythingIsRenewed replaces all certificates and all CAs of a cluster while clients write.
-// No call fails. In the end, the members reject the old certificates.
+// No call is refused. In the end, the members reject the old certificates. A busy machine can make
+// a call time out, so TestARenewalOfAllCertificatesFailsNoWrite of test/virtual excludes that.
 func TestEverythingIsRenewed(t *testing.T) {
 	t.Parallel()
 	old, next := certs.NewCA(t, "old"), certs.NewCA(t, "next")
@@ -98,11 +100,14 @@ func TestEverythingIsRenewed(t *testing.T) {
 		wg.Go(func() {
 			defer c.Close()
 			for n := 0; ctx.Err() == nil; n++ {
-				if _, err := c.Put(ctx, fmt.Sprintf("k/%d", i), fmt.Sprint(n)); err != nil &&
-					ctx.Err() == nil {
+				_, err := c.Put(ctx, fmt.Sprintf("k/%d", i), fmt.Sprint(n))
+				switch {
+				case err == nil:
+					calls.Add(1)
+				case ctx.Err() != nil: // the test has ended the call
+				case !strings.Contains(err.Error(), "etcdserver: request timed out"):
 					failed.Store(i, err)
 				}
-				calls.Add(1)
 			}
 		})
 	}
