@@ -3,6 +3,7 @@ package mixed
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 
@@ -13,14 +14,14 @@ import (
 )
 
 // TestLeaderStopsBesideEtcds stops a cairn that leads two etcds, again and again, while clients of
-// the etcds write. An etcd passes each write to the leader once, and waits for it for 7 s. So the
+// the etcds write. An etcd passes each write to the leader once, and then waits for it. So the
 // cairn has to pass on to the next leader what comes too late. An etcd refuses watches as long as
 // it knows no leader, so the cairn has to end its own watches after that.
 func TestLeaderStopsBesideEtcds(t *testing.T) {
 	for name, program := range map[string]process.Program{"3.6": oldEtcdProgram,
 		"3.7": etcdProgram} {
 		t.Run(name, func(t *testing.T) {
-			x := start(t, cairnProgram, program, program)
+			x := begin(t, nil, lingeringCairns, cairnProgram, program, program)
 			w := x.writeAll(1, 2)
 			for range 10 {
 				w.pause.Lock() // an etcd loses writes when it hands leadership over
@@ -62,13 +63,27 @@ func TestCairnTakesOverTheLastEtcd(t *testing.T) {
 	}
 }
 
-// patientCairns gives a cairn a request timeout of 30 s: 5 s and two election timeouts. A lost
-// write waits until the etcd has stopped and its successor has started.
+// longTimeouts keeps a busy machine from causing an election, and gives a request 30 s: 5 s and two
+// election timeouts. That hides no lost write, because such a write never gets a response.
+var longTimeouts = []string{"--election-timeout", "12500"}
+
+// patientCairns gives a cairn longTimeouts. A lost write waits until the etcd has stopped and its
+// successor has started.
 func patientCairns(p process.Program) []string {
 	if p.Kind != process.Cairn {
 		return nil
 	}
-	return []string{"--election-timeout", "12500"}
+	return longTimeouts
+}
+
+// lingeringCairns has longTimeouts for all members. A cairn that stops passes writes on for two
+// heartbeats, and an etcd on a busy disk needs more than the usual 200 ms to follow a new leader.
+func lingeringCairns(p process.Program) []string {
+	flags := slices.Concat(fewEntries(p), longTimeouts)
+	if p.Kind == process.Cairn {
+		flags = append(flags, "--heartbeat-interval", "1000")
+	}
+	return flags
 }
 
 // writeAll is 16 clients that write to some members all the time. No write may fail.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -181,17 +182,22 @@ func TestIdle(t *testing.T) {
 		t.Skip("takes 7 s")
 	}
 	c, e := pair(t)
-	before, _ := c.t.ActiveSince(2)
-	etcdBefore := e.t.ActiveSince(1)
-	connected := time.Now() // the first dial may have come before the etcd knew this member
-	// real time: the streams are idle for at least so long.
-	time.Sleep(7 * time.Second)
-	after, ok := c.t.ActiveSince(2)
-	if !ok || after != before || e.t.ActiveSince(1) != etcdBefore {
-		t.Fatal("the connection was lost")
-	}
-	if s := c.t.Peers()[0]; s.RoundTrip <= 0 || s.ClockDifference.Abs() > time.Minute ||
-		s.LastErrorAt.After(connected) {
+	// Without heartbeats, each connection would end at that timeout, and begin anew.
+	const beyondTimeout = 7 * time.Second
+	testtime.UntilNoError(t, "streams that outlast the read timeout", func() error {
+		ours, ok := c.t.ActiveSince(2)
+		theirs := e.t.ActiveSince(1)
+		if !ok || theirs.IsZero() {
+			return errors.New("the connection is lost")
+		}
+		lastError := c.t.Peers()[0].LastErrorAt
+		lasted := min(time.Since(ours), time.Since(theirs), time.Since(lastError))
+		if lasted < beyondTimeout {
+			return fmt.Errorf("the connection has lasted only %v", lasted)
+		}
+		return nil
+	})
+	if s := c.t.Peers()[0]; s.RoundTrip <= 0 || s.ClockDifference.Abs() > time.Minute {
 		t.Fatalf("unexpected status of the peer: %+v", s)
 	}
 	if n := len(c.received()) + len(e.received()); n > 0 {

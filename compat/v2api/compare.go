@@ -27,11 +27,11 @@ const (
 )
 
 // mask replaces times to live that are close to each other by a mark, and describes the others.
-func mask(etcd, cairn string) (a, b, wrong string) {
+func (r *run) mask(etcd, cairn string) (a, b, wrong string) {
 	x, y := timed.FindAllStringSubmatch(etcd, -1), timed.FindAllStringSubmatch(cairn, -1)
 	if len(x) == len(y) {
 		for i := range x {
-			if why := near(x[i], y[i]); why != "" {
+			if why := near(x[i], y[i], r.slowest); why != "" {
 				return etcd, cairn, why
 			}
 		}
@@ -40,7 +40,9 @@ func mask(etcd, cairn string) (a, b, wrong string) {
 	return timed.ReplaceAllString(etcd, mark), timed.ReplaceAllString(cairn, mark), ""
 }
 
-func near(x, y []string) string {
+// near compares two times to live. Each server has read its own clock at some moment of a request,
+// once for the expiration and once for the remaining time. slowest limits the length of both.
+func near(x, y []string, slowest time.Duration) string {
 	a, err := time.Parse(time.RFC3339Nano, x[1])
 	if err != nil {
 		return "etcd: " + err.Error()
@@ -51,7 +53,7 @@ func near(x, y []string) string {
 		return "cairn: " + err.Error()
 	case y[1] != b.UTC().Format(time.RFC3339Nano):
 		return "cairn's expiration has another form: " + y[1]
-	case a.Sub(b).Abs() > apart:
+	case a.Sub(b).Abs() > max(apart, slowest):
 		return fmt.Sprintf("expirations are %s apart", a.Sub(b))
 	}
 	var left [2]int
@@ -65,7 +67,8 @@ func near(x, y []string) string {
 	if y[2] == "0" {
 		return "cairn shows a time to live of 0"
 	}
-	if d := left[0] - left[1]; d > ttlApart || d < -ttlApart {
+	most := ttlApart + int(2*slowest/time.Second)
+	if d := left[0] - left[1]; d > most || d < -most {
 		return fmt.Sprintf("%d and %d seconds are left", left[0], left[1])
 	}
 	return ""
@@ -171,7 +174,7 @@ func (r *run) bodies(q *request, a, b string) string {
 	if r.hide != nil {
 		a, b = r.hide.ReplaceAllString(a, ""), r.hide.ReplaceAllString(b, "")
 	}
-	wrong := alike(a, b)
+	wrong := r.alike(a, b)
 	if wrong == "" {
 		return ""
 	}
@@ -184,8 +187,8 @@ func (r *run) bodies(q *request, a, b string) string {
 }
 
 // alike describes the differences between two texts, except for times to live.
-func alike(etcd, cairn string) string {
-	x, y, wrong := mask(etcd, cairn)
+func (r *run) alike(etcd, cairn string) string {
+	x, y, wrong := r.mask(etcd, cairn)
 	if wrong == "" && x != y {
 		return "bodies differ " + firstDifference(x, y)
 	}
@@ -219,7 +222,7 @@ func (r *run) same(q *request, e, f *event) bool {
 			return false // cairn always sorts
 		}
 		e.Node.walk(func(n *node) { slices.SortFunc(n.Nodes, byKey) })
-		if alike(e.String(), f.String()) == "" {
+		if r.alike(e.String(), f.String()) == "" {
 			r.saw(sorted)
 			return true
 		}
@@ -238,7 +241,7 @@ func (r *run) same(q *request, e, f *event) bool {
 	} else if e.Node != nil {
 		e.Prev.walk(remember(e.Node.Modified))
 	}
-	if changed && alike(e.String(), f.String()) == "" {
+	if changed && r.alike(e.String(), f.String()) == "" {
 		r.saw(touched)
 		return true
 	}

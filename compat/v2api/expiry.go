@@ -2,6 +2,7 @@ package v2api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -9,18 +10,54 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// expiry tests nodes that expire. It makes nodes with times to live of one and two seconds, and at
-// last one that expires at once. Then it sends no requests until both servers have removed all of
+// beforeExpiry is a time in which no node of makeExpiring can expire.
+const beforeExpiry = 400 * time.Millisecond
+
+// errRaced means that nodes have expired among the requests that made them. Each server has then
+// chosen its own order, so the run has shown neither a difference nor that there is none.
+var errRaced = errors.New("the machine was so slow that expirations have raced with requests")
+
+// expiry tests nodes that expire. It sends no requests until both servers have removed all of
 // them, so that both have the same number of changes.
 func (r *run) expiry() error {
-	g := r.gen
 	for _, p := range []string{"/ttl", "/saved"} { // nodes of random requests
 		if _, err := r.ask(&request{method: "DELETE", target: "/v2/keys" + p + "?recursive=true",
 			path: p}); err != nil {
 			return err
 		}
 	}
-	began, ended := time.Now(), 0
+
+	began, wrongBefore := time.Now(), len(r.wrong)
+	ended, err := r.makeExpiring()
+	took := time.Since(began)
+	switch {
+	case took > beforeExpiry && (err != nil || len(r.wrong) > wrongBefore):
+		err = errors.Join(errRaced, err, errors.Join(r.wrong[wrongBefore:]...))
+		r.wrong = r.wrong[:wrongBefore]
+		return err
+	case took > beforeExpiry:
+		r.saw(slow)
+		return r.reset(took)
+	case err != nil:
+		return err
+	}
+
+	if err := r.awaitIndex(r.gen.index + uint64(ended)); err != nil {
+		return err
+	}
+	if err := r.watches.check(); err != nil {
+		return err
+	}
+	if err := r.endings(); err != nil {
+		return err
+	}
+	return r.count.check()
+}
+
+// makeExpiring makes nodes with times to live of one and two seconds, and at last one that expires
+// at once. It returns their number.
+func (r *run) makeExpiring() (int, error) {
+	g, ended := r.gen, 0
 	short := func(ttl string) error {
 		dir := "/ttl/" + strconv.Itoa(ended)
 		ended++
@@ -60,7 +97,7 @@ func (r *run) expiry() error {
 	}
 	for range 2 + g.rnd.IntN(4) {
 		if err := short(g.one("1", "2")); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	// These get a longer time to live before they expire.
@@ -70,30 +107,14 @@ func (r *run) expiry() error {
 		{{"value", "w"}, {"prevValue", "v"}}} {
 		p := "/saved/" + strconv.Itoa(i)
 		if _, err := r.ask(r.put(p, param{"value", "v"}, param{"ttl", "1"})); err != nil {
-			return err
+			return 0, err
 		}
 		if _, err := r.ask(r.put(p, save...)); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	if d := time.Since(began); d > 400*time.Millisecond {
-		r.saw(slow)
-		return r.reset(d)
-	}
-	if _, err := r.ask(r.put("/ttl/now", param{"value", "v"}, param{"ttl", "0"})); err != nil {
-		return err
-	}
-	ended++
-	if err := r.awaitIndex(g.index + uint64(ended)); err != nil {
-		return err
-	}
-	if err := r.watches.check(); err != nil {
-		return err
-	}
-	if err := r.endings(); err != nil {
-		return err
-	}
-	return r.count.check()
+	_, err := r.ask(r.put("/ttl/now", param{"value", "v"}, param{"ttl", "0"}))
+	return ended + 1, err
 }
 
 func (r *run) put(p string, ps ...param) *request {
@@ -146,7 +167,7 @@ func (r *run) reset(took time.Duration) error {
 	}
 	r.count.count(q, a, 0)
 	if x, y := a.head.Get("X-Etcd-Index"), b.head.Get("X-Etcd-Index"); x != y {
-		return fmt.Errorf("the machine is too slow: the servers cannot be compared any more (indexes %s and %s)", x, y)
+		return fmt.Errorf("%w: the indexes are %s and %s", errRaced, x, y)
 	}
 	r.watches.closeAll()
 	return nil

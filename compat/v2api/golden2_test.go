@@ -1,6 +1,7 @@
 package v2api
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var (
@@ -86,6 +88,19 @@ func (r *run) begin() error {
 	return r.count.begin()
 }
 
+func (r *run) compareAll() error {
+	defer r.watches.closeAll()
+	r.everyUsers = *every
+	err := r.begin()
+	for r.index < *ops && err == nil {
+		err = r.step()
+	}
+	if err != nil {
+		return err
+	}
+	return r.finish()
+}
+
 func TestALongFirstRequestReachesBothServers(t *testing.T) {
 	q := &request{method: "PUT", target: "/v2/keys/k?value=" + strings.Repeat("v", 5000)}
 	servers := start(t)
@@ -100,16 +115,17 @@ func TestRandomRequests(t *testing.T) {
 		n := *seed + uint64(i)
 		t.Run(fmt.Sprintf("seed=%d", n), func(t *testing.T) {
 			t.Parallel()
-			r := newRun(n, start(t))
-			r.everyUsers = *every
-			err := r.begin()
-			for r.index < *ops && err == nil {
-				err = r.step()
-			}
-			if err == nil {
-				err = r.finish()
-			}
-			r.watches.closeAll()
+			var r *run
+			var err error
+			testtime.UntilNoError(t, "a run whose requests have a defined order", func() error {
+				r = newRun(n, start(t))
+				err = r.compareAll()
+				if errors.Is(err, errRaced) && len(r.wrong) == 0 {
+					t.Log("new servers get the same requests:", err)
+					return err
+				}
+				return nil
+			})
 			t.Logf("seed %d: %d requests, %d watches, %d events of watches", n, r.index, r.watches.begun, r.watches.compared)
 			for _, k := range slices.Sorted(maps.Keys(r.done)) {
 				t.Logf("  %-40s %d", k, r.done[k])

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // run compares two servers with one sequence of requests.
@@ -23,6 +24,7 @@ type run struct {
 	done       map[string]int // number of responses, by kind
 	last       []string       // the last requests with etcd's responses
 	wrong      []error        // unexpected differences
+	slowest    time.Duration  // of the requests whose response has a time to live
 }
 
 const (
@@ -40,9 +42,13 @@ func newRun(seed uint64, p pair) *run {
 
 // ask sends one request to both servers and compares the responses.
 func (r *run) ask(q *request) (*answer, error) {
+	sent := time.Now()
 	a, b, err := r.pair.do(q)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w%s", q, err, r.history(q))
+	}
+	if took := time.Since(sent); took > r.slowest && timed.MatchString(a.body) {
+		r.slowest = took
 	}
 	r.index++
 	if d := r.compare(q, a, b); d != "" {
