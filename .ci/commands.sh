@@ -7,8 +7,9 @@
 
 export CI=true       # nothing is skipped in silence: see test/e2e/packages.sh
 export CGO_ENABLED=0 # as in the packages. Only the race detector and the step cgo turn it on
+# The user's own flags do not count: with -run, for instance, a step would pass without its tests.
 # The linker is faster with fewer collections, and tests need no information for a debugger.
-GOFLAGS="$(go env GOFLAGS) '-toolexec=env GOGC=400' -ldflags=-w"
+GOFLAGS="'-toolexec=env GOGC=400' -ldflags=-w"
 GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false -vet=off" # the step lint runs vet
 # Equal sources give an equal program at each commit and in each clone, which all share one cache.
 GOFLAGS="$GOFLAGS -trimpath -buildvcs=false"
@@ -18,7 +19,7 @@ export CGO_CFLAGS=-O0 # nearly all C is a compressor of Pebble that cairn does n
 export GOFLAGS="$GOFLAGS -count=1"
 # The steps test the programs of this tree, with their own tools and numbers of rounds.
 unset CAIRN_BIN CAIRN_PROGRAM ETCD_PROGRAM CAIRN_MATRIX ROUNDS TESTS JOBS LINT_BASE MANUALS EXCEPT \
-	SERVER DIST GO HELM KUBERNETES WEED CHROMIUM KEYS
+	SERVER DIST GO HELM KUBERNETES WEED CHROMIUM KEYS MAKEFLAGS
 
 # build_program prepares what all steps read, and prints the path of the program under test.
 build_program() {
@@ -57,7 +58,7 @@ with_cairn() {
 # Not every step gets ETCD_PROGRAM, because a member warns of each unknown ETCD_ variable.
 with_etcd() {
 	export ETCD_PROGRAM=$PWD/bin/compat/etcd
-	once etcd go build -C compat -o "$ETCD_PROGRAM" ./cmd/etcd
+	once etcd go build -C compat -o "$ETCD_PROGRAM" ./cmd/etcd || return
 	with_cairn "$@"
 }
 

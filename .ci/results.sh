@@ -31,7 +31,9 @@ list_files() { GIT_INDEX_FILE=$work/index git ls-files --stage "$@"; }
 read_inputs() {
 	local program
 	mkdir -p "$results"
-	find "$results" -name '*.*' -type f -mtime +30 -delete
+	find "$results" -name '*.*' ! -name '*.bad' -type f -mtime +30 -delete
+	# A failure has to outlast the pass of a later bisection.
+	find "$results" -name '*.bad' -mtime +365 -delete
 
 	tree=$(read_tree "$work/index")
 	commit=$(git rev-parse HEAD)

@@ -48,6 +48,8 @@ once() (
 	flock 9
 	[ ! -e "$work/$1.done" ] || exit 0
 	"${@:2}" 9>&-
+	status=$? # a caller's "||" turns -e off
+	[ $status = 0 ] || exit $status
 	touch "$work/$1.done"
 )
 

@@ -6,6 +6,8 @@ dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 export CI_DIR TRACE=$dir/trace XDG_CACHE_HOME=$dir/cache
 unset SEED GOFLAGS
+# shellcheck source=../test/testtime/wait.sh
+. "$CI_DIR/../test/testtime/wait.sh"
 git init -q "$dir/repo"
 cd "$dir/repo"
 commit() { git add -A && git -c user.name=t -c user.email=t@localhost commit -qm x --allow-empty; }
@@ -18,6 +20,7 @@ cat >run <<'END'
 #!/usr/bin/env bash
 set -euo pipefail
 . "$CI_DIR/runner.sh"
+. "$CI_DIR/../test/testtime/wait.sh"
 private_files=('*.md' tests source)
 build_program() { [ -z "${BAD_SOURCE:-}" ]; sed '/^#/d' source >bin/program; echo bin/program; }
 list_tools() { cat "$TRACE.tools"; }
@@ -25,8 +28,9 @@ note() { echo "$1" >>"$TRACE" && echo "output of $1"; }
 built() { once build note build; note "$1"; echo "${INSTALL:-make 1}" >>"$TRACE.tools"; }
 breaks() { note breaks; [ -e "$TRACE.repaired" ] | cat; note after; }
 bad_build() { once bad breaks; note used; }
+goes_on() { for _ in 1 2; do once bad false || note refused; done; }
 hangs() { echo "${OUTPUT:-}"; sleep 600 & echo $! >"$TRACE.pid"; wait; }
-meets() { touch "$TRACE.$1"; until [ -e "$TRACE.$2" ]; do sleep 0.1; done; }
+meets() { touch "$TRACE.$1"; eventually test -e "$TRACE.$2"; }
 finds() { note "seed $SEED"; [ "$SEED" = 7 ]; }
 holds() { for lane; do mkdir "$TRACE.$lane"; done; sleep 0.3; rmdir "${@/#/$TRACE.}"; }
 at_night() { note "$1"; [ "${FAIL:-}" != "$1" ]; [ "${HANG:-}" != "$1" ] || hangs; }
@@ -56,6 +60,7 @@ step left real 1 - meets left right
 step right idle 1 - meets right left
 step user1 real 1 - bad_build
 step user2 idle 1 - bad_build
+step user3 real 1 - goes_on
 step late real 0 - sleep 1.1
 step policy idle 1 - bash -c 'chrt --pid $$'
 step settings real 1 - eval 'echo "fresh=$fresh flags=${GOFLAGS:-}"'
@@ -97,6 +102,7 @@ prints '^other +idle +[0-9]+ +60 +[0-9]+ +passed'
 prints '^in all +[0-9]+ +120 '
 prints '^output of small$'
 runs 1 'breaks breaks' user1 user2
+runs 0 'refused refused' user3
 runs 1 'breaks build large' release
 runs 0 'build small' small small
 prints '^output of small$'
@@ -180,7 +186,7 @@ for signal in INT TERM; do
 	echo more >>source
 	# A command in the background ignores SIGINT, and so do all its children, perhaps this test.
 	env --default-signal=INT ./run small hangs broken >"$dir/out" 2>&1 &
-	until [ -s "$TRACE.pid" ]; do sleep 0.1; done
+	eventually test -s "$TRACE.pid"
 	kill -$signal $!
 	if wait $!; then fail "an interrupted run has passed"; fi
 	prints '^hangs .*interrupted'
@@ -262,4 +268,9 @@ prints ' -p=1 '
 # A step that runs alone counts for the budget of a lane.
 ALONE=1 runs 2 ''
 prints 'the lane real of change needs 3 minutes'
+
+# No setting of the user narrows a check, or lets it pass.
+settings=$(cd "$CI_DIR/.." && GOFLAGS=-run=none MAKEFLAGS=--ignore-errors \
+	bash -c '. .ci/commands.sh && echo "$GOFLAGS ${MAKEFLAGS:-}"')
+[[ $settings == *-trimpath* && ! $settings =~ none|ignore ]] || fail "the steps get $settings"
 echo "ok  	.ci/runner.sh"

@@ -15,7 +15,9 @@ step() { printf '\n=== release: %s\n' "$*"; }
 
 version=${VERSION:-}
 version=${version#v}
-unset VERSION MAKEFLAGS MANUALS GO CAIRN_BIN CAIRN_PROGRAM # nothing outside may narrow a check
+# Nothing outside may narrow a check. Go would take an empty GOFLAGS from the user's file.
+unset VERSION MAKEFLAGS MANUALS GO CAIRN_BIN CAIRN_PROGRAM
+export GOFLAGS=-buildvcs=false CI=true
 list=test/release/release.go
 number='(0|[1-9][0-9]*)'
 [[ $version =~ ^$number\.$number\.$number$ ]] ||

@@ -20,6 +20,7 @@ dist:
 	mkdir dist
 fixtures records promises:
 	test $@ != "$(FAIL)"
+	test "$(CI) $(GOFLAGS)" = "true -buildvcs=false"
 END
 cat >.ci/run <<'END'
 #!/usr/bin/env bash
@@ -89,7 +90,7 @@ git commit -qam third
 attempt promises long
 attempt records ''
 MAKEFLAGS=--ignore-errors attempt promises ''
-attempt none ''
+CI='' GOFLAGS=-run=none attempt none ''
 expect "the released version" '0.2.0 v0.2.0 "0.2.0"' "$(versions_at v0.2.0)"
 expect "the next version" '0.3.0-dev v0.3.0-dev "0.3.0-dev"' "$(versions_at HEAD)"
 expect "the tagged commit" "release: 0.2.0" "$(git log -1 --format=%s v0.2.0)"
