@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/bench/report"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // operation is large work for a server. It may add figures to into.
@@ -159,7 +160,7 @@ func goneAfter(ctx context.Context, c *grpc.ClientConn, from, to []byte, cause e
 func awaitCount(
 	ctx context.Context, c *grpc.ClientConn, from, to []byte, n int, cause error,
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, testtime.Patience)
 	defer cancel()
 	for {
 		r, err := pb.NewKVClient(c).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: to,

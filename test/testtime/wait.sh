@@ -2,7 +2,7 @@
 # Package testtime for shell scripts: the only limit on real time, and the only way to wait.
 
 # How long a script waits for what must happen, in seconds.
-PATIENCE=${PATIENCE:-300}
+export PATIENCE=${PATIENCE:-300}
 
 # eventually COMMAND... repeats a command until it succeeds, and fails after PATIENCE. The command
 # runs in this shell, so it can set variables. The pause grows, so that a long wait costs little.

@@ -99,7 +99,7 @@ hook() {
 }
 # The login has the dial timeout. On a busy machine, the check of a password takes more than its default of 2 s.
 ctl() { "$binary" ctl --dial-timeout "${PATIENCE}s" --command-timeout "${PATIENCE}s" --endpoints "${at:-my-cairn}:2379" --user "root:$password" "$@" 2>&1; }
-add() { ctl member add "my-cairn-$1" --auto-promote --peer-urls "http://my-cairn-$1.$domain:2380" >"$dir/add.log" || ! sleep 1; }
+add() { ctl member add "my-cairn-$1" --auto-promote --peer-urls "http://my-cairn-$1.$domain:2380" >"$dir/add.log"; }
 has_data() {
 	local i
 	for i; do same "$(at=my-cairn-$i.$domain ctl get greeting --print-value-only)" hello "the data of pod $i"; done

@@ -80,7 +80,7 @@ for i in 1 2; do
 	has_data $i
 done
 helm_refuses replicaCount=1 "member remove"
-remove() { ctl member remove "$(ctl member list | grep "my-cairn-$1" | cut -d, -f1)" >"$dir/remove.log" || ! sleep 1; }
+remove() { ctl member remove "$(ctl member list | grep "my-cairn-$1" | cut -d, -f1)" >"$dir/remove.log"; }
 for i in 2 1; do eventually remove $i || fail "$(cat "$dir/remove.log")"; done
 apply replicaCount=1,remainingMembers=1
 stop pod0 pod1 pod2

@@ -30,7 +30,7 @@ s3=$port
 	-s3 -s3.config="$dir/s3.json" -s3.port.iceberg=0 -s3.localSocket="$dir/s3.sock" >"$dir/weed.log" 2>&1 &
 put() {
 	curl -sf -m 10 -o /dev/null -X PUT --aws-sigv4 aws:amz:us-east-1:s3 --user test:test-secret \
-		-H "x-amz-content-sha256: UNSIGNED-PAYLOAD" "http://127.0.0.1:$s3/$1" "${@:2}" || ! sleep 0.3
+		-H "x-amz-content-sha256: UNSIGNED-PAYLOAD" "http://127.0.0.1:$s3/$1" "${@:2}"
 }
 eventually put cairn-test || fail "no bucket: $(tail "$dir/weed.log")"
 eventually put cairn-test/ready -H "Content-Type: text/plain" -d ready || fail "no object: $(tail "$dir/weed.log")"

@@ -26,7 +26,7 @@ export async function noErrors() {
   assert.deepEqual(found, []);
 }
 
-const patience = 90_000;
+const patience = 1000 * Number(process.env.PATIENCE); // from test/testtime/wait.sh
 
 const file = (name) => readFileSync(`${process.env.FILES}/${name}.pem`);
 const pair = (name) => ({ cert: file(name), key: file(`${name}-key`) });

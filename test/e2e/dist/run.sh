@@ -107,6 +107,7 @@ mkdir "$1"/{upper,work,root}
 mount -t overlay root -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$1/root"
 mount --bind /dev "$1/root/dev"
 cp "$2" "$1/root/cairn.deb"
+cp "$5" "$1/root/wait.sh"
 exec chroot "$1/root" bash -e -c '
 	apt-get -qq remove -y cairn etcd-server etcd-client >/dev/null 2>&1 || true
 	dpkg -i /cairn.deb
@@ -122,7 +123,8 @@ initial-cluster: default=$1" >> /etc/cairn/cairn.yaml
 	command=$(sed -n s/^ExecStart=//p /usr/lib/systemd/system/cairn.service)
 	setpriv --reuid=cairn --regid=cairn --clear-groups $command >/tmp/cairn.log 2>&1 & member=$!
 	trap "kill -9 $member 2>/dev/null || true" EXIT
-	timeout 30 bash -c "until etcdctl --endpoints $0 put greeting hello 2>/dev/null; do sleep 0.1; done" || { cat /tmp/cairn.log; exit 1; }
+	. /wait.sh
+	eventually quietly etcdctl --endpoints $0 put greeting hello || { cat /tmp/cairn.log; exit 1; }
 	kill $member; wait $member
 	dpkg -i /cairn.deb # an upgrade keeps the changed configuration
 	grep -q "^initial-cluster: " /etc/cairn/cairn.yaml
@@ -146,5 +148,6 @@ EOF
 mkdir "$dir/debian"
 free_port && client[deb]=http://127.0.0.1:$port
 free_port && peer[deb]=http://127.0.0.1:$port
-unshare --mount bash "$dir/debian.sh" "$dir/debian" "$deb" "${client[deb]}" "${peer[deb]}" >"$dir/debian.log" 2>&1 || fail "$(cat "$dir/debian.log")"
+unshare --mount bash "$dir/debian.sh" "$dir/debian" "$deb" "${client[deb]}" "${peer[deb]}" \
+	"$module/test/testtime/wait.sh" >"$dir/debian.log" 2>&1 || fail "$(cat "$dir/debian.log")"
 echo "$script: 1 passed, 0 failed"

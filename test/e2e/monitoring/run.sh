@@ -76,8 +76,8 @@ query() {
 	curl -s -m 5 --data-urlencode "query=$1" "$prometheus/api/v1/query" | tee "$dir/answer" |
 		jq -e 'if .status == "success" then [.data.result[] | select(.value[1] != "NaN")] | length else error(.error) end'
 }
-finds() { [[ $(query "$1" 2>/dev/null) -gt 0 ]] || ! sleep 0.5; }
-finds_nothing() { [ "$(query "$1")" = 0 ] || ! sleep 0.5; }
+finds() { [[ $(query "$1" 2>/dev/null) -gt 0 ]]; }
+finds_nothing() { [ "$(query "$1")" = 0 ]; }
 eventually finds 'count(up == 1) == 3' || fail "Prometheus does not reach the members: $(tail -n 5 "$dir/prometheus.log")"
 
 # fires [LABELS] waits until $alert fires, and quiet until it does not.

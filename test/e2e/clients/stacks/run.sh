@@ -38,7 +38,7 @@ start m1
 
 drive() { # name, command...
 	step "$1"
-	timeout 120 "${@:2}" || fail "the client got an unexpected result"
+	timeout "$PATIENCE" "${@:2}" || fail "the client got an unexpected result"
 }
 drive "Netty" java Netty "$plain"
 drive "h2" "$CARGO_TARGET_DIR/debug/h2-client" "$plain"
