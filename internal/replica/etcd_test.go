@@ -41,6 +41,13 @@ func TestEtcdWithoutAName(t *testing.T) {
 	require.True(t, r.roster().OnlyCairns())
 }
 
+// An etcd learns of the next leader with a heartbeat. Until then, it sends writes to the old one.
+func TestALeaderThatStopsWaitsOnlyForAnEtcd(t *testing.T) {
+	s := Settings{Raft: Raft{Tick: time.Second}}
+	require.Zero(t, s.Linger(Abilities{}))
+	require.Equal(t, 2*s.Tick, s.Linger(Abilities{Etcd: 1}))
+}
+
 // After a downgrade to 3.6, an etcd 3.6 must not get the entry that has set the version 3.7: it
 // would stop there. The entry of a version that is still being set goes to everybody.
 func TestEtcdGetsNoHigherVersion(t *testing.T) {
