@@ -31,6 +31,8 @@ func (r *run) expiry() error {
 	ended, err := r.makeExpiring()
 	took := time.Since(began)
 	switch {
+	case errors.Is(err, errServerFailed): // the failure may be the cause of the delay
+		return err
 	case took > beforeExpiry && (err != nil || len(r.wrong) > wrongBefore):
 		err = errors.Join(errRaced, err, errors.Join(r.wrong[wrongBefore:]...))
 		r.wrong = r.wrong[:wrongBefore]

@@ -3,6 +3,7 @@ package v2api
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
@@ -33,6 +34,10 @@ const (
 	mostWrong   = 8
 )
 
+// errServerFailed means that a request got no response, or that only one server reported an
+// internal error. No order of the requests explains that.
+var errServerFailed = errors.New("a server has failed")
+
 func newRun(seed uint64, p pair) *run {
 	r := &run{pair: p, gen: newGenerator(seed), touched: touches{}, seen: map[difference]int{},
 		done: map[string]int{}}
@@ -45,7 +50,7 @@ func (r *run) ask(q *request) (*answer, error) {
 	sent := time.Now()
 	a, b, err := r.pair.do(q)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w%s", q, err, r.history(q))
+		return nil, fmt.Errorf("%s: %w: %w%s", q, errServerFailed, err, r.history(q))
 	}
 	if took := time.Since(sent); took > r.slowest && timed.MatchString(a.body) {
 		r.slowest = took
@@ -54,6 +59,9 @@ func (r *run) ask(q *request) (*answer, error) {
 	if d := r.compare(q, a, b); d != "" {
 		wrong := fmt.Errorf("request %d: %s\n%s\netcd:  %s\ncairn: %s%s", r.index, q, d, a, b, r.history(q))
 		r.wrong = append(r.wrong, wrong)
+		if max(a.status, b.status) >= http.StatusInternalServerError {
+			return nil, errServerFailed
+		}
 		if len(r.wrong) >= mostWrong || a.status/100 == 2 || b.status/100 == 2 {
 			return nil, errors.New("there is no use in going on")
 		}
