@@ -20,6 +20,7 @@ import (
 var onEtcd = flag.Bool("sick.etcd", false, "run Kubernetes on etcd, for comparison")
 
 const (
+	configMaps = "/api/v1/namespaces/default/configmaps"
 	deployment = `{"metadata": {"name": %q}, "spec": {"selector": {"matchLabels": {"a": %[1]q}},
 "template": {"metadata": {"labels": {"a": %[1]q}},
 "spec": {"containers": [{"name": "c", "image": "none"}]}}}}`
@@ -60,11 +61,14 @@ func TestKubernetesBesideAnIsolatedFollower(t *testing.T) {
 	require.NoError(t, faultlab.Isolated(k.Cluster, sick))
 	var writes sync.WaitGroup
 	var failed, slow atomic.Int32
-	for i := range 240 {
+	acknowledged := make([]bool, 240)
+	for i := range acknowledged {
 		writes.Go(func() {
 			began := time.Now()
-			if _, err := k.api.Call(http.MethodPost, "/api/v1/namespaces/default/configmaps",
-				fmt.Sprintf(`{"metadata": {"name": "m%d"}}`, i)); err != nil {
+			_, err := k.api.Call(http.MethodPost, configMaps,
+				fmt.Sprintf(`{"metadata": {"name": "m%d"}}`, i))
+			acknowledged[i] = err == nil
+			if err != nil {
 				t.Logf("write %d: %v", i, err)
 				failed.Add(1)
 			}
@@ -76,5 +80,11 @@ func TestKubernetesBesideAnIsolatedFollower(t *testing.T) {
 	}
 	writes.Wait()
 	t.Logf("of 240 writes, %d have failed, and %d took more than 1 s", failed.Load(), slow.Load())
+	require.Contains(t, acknowledged, true, "no write has succeeded")
 	k.deploy("meanwhile")
+	for i, ok := range acknowledged {
+		if ok {
+			k.api.AwaitText(fmt.Sprintf("%s/m%d", configMaps, i), "ConfigMap")
+		}
+	}
 }
