@@ -26,6 +26,10 @@ import (
 // the end of its read timeout, which is 5 s as in etcd.
 const aReconnect = 6 * time.Second
 
+// mostVotes limits the terms of one election. Raft's timeouts are random, so each vote may be
+// split, but chance does not split so many in a row.
+const mostVotes = 10
+
 // longTimeouts makes an election after a timeout take longer than any bound of these tests.
 var longTimeouts = withOptions(func(c *config.Config) { c.ElectionTimeout = 20 * time.Second })
 
@@ -88,6 +92,7 @@ func TestALeaderIsCutOff(t *testing.T) {
 						// Raft's timeouts are random. Each vote takes up to 2 s, and may be split.
 						outage := gaveUp + s.resumed(s.others(leader)...)
 						votes := s.status(s.others(leader)[0]).RaftTerm - term
+						require.LessOrEqual(t, votes, uint64(mostVotes))
 						require.Less(t, outage.Seconds(), 0.5+2*float64(votes))
 					}
 					s.Repair()
@@ -172,8 +177,9 @@ func TestALostLeaderIsReplacedWithOtherTimings(t *testing.T) {
 				others, term := s.others(leader), s.status(leader).RaftTerm
 				row.lose(leader)
 				outage := s.resumed(others...)
-				votes := time.Duration(s.status(others[0]).RaftTerm - term) // one may be split
-				require.Less(t, outage, 500*time.Millisecond+votes*row.vote)
+				votes := s.status(others[0]).RaftTerm - term
+				require.LessOrEqual(t, votes, uint64(mostVotes))
+				require.Less(t, outage, 500*time.Millisecond+time.Duration(votes)*row.vote)
 
 				for _, m := range others {
 					l.GoesOn(5, m.Name)
