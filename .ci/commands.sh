@@ -19,7 +19,7 @@ export CGO_CFLAGS=-O0 # nearly all C is a compressor of Pebble that cairn does n
 export GOFLAGS="$GOFLAGS -count=1"
 # The steps test the programs of this tree, with their own tools and numbers of rounds.
 unset CAIRN_BIN CAIRN_PROGRAM ETCD_PROGRAM CAIRN_MATRIX ROUNDS TESTS JOBS LINT_BASE MANUALS EXCEPT \
-	SERVER DIST GO HELM KUBERNETES WEED CHROMIUM KEYS MAKEFLAGS
+	SERVER DIST GO HELM KUBERNETES WEED CHROMIUM KEYS MAKEFLAGS GNUMAKEFLAGS MAKEFILES
 
 # build_program prepares what all steps read, and prints the path of the program under test.
 build_program() {

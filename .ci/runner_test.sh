@@ -271,6 +271,7 @@ prints 'the lane real of change needs 3 minutes'
 
 # No setting of the user narrows a check, or lets it pass.
 settings=$(cd "$CI_DIR/.." && GOFLAGS=-run=none MAKEFLAGS=--ignore-errors \
-	bash -c '. .ci/commands.sh && echo "$GOFLAGS ${MAKEFLAGS:-}"')
+	GNUMAKEFLAGS=--ignore-errors MAKEFILES=ignore.mk bash -c '. .ci/commands.sh &&
+		echo "$GOFLAGS ${MAKEFLAGS:-} ${GNUMAKEFLAGS:-} ${MAKEFILES:-}"')
 [[ $settings == *-trimpath* && ! $settings =~ none|ignore ]] || fail "the steps get $settings"
 echo "ok  	.ci/runner.sh"

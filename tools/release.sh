@@ -16,7 +16,7 @@ step() { printf '\n=== release: %s\n' "$*"; }
 version=${VERSION:-}
 version=${version#v}
 # Nothing outside may narrow a check. Go would take an empty GOFLAGS from the user's file.
-unset VERSION MAKEFLAGS MANUALS GO CAIRN_BIN CAIRN_PROGRAM
+unset VERSION MAKEFLAGS GNUMAKEFLAGS MAKEFILES MANUALS GO CAIRN_BIN CAIRN_PROGRAM
 export GOFLAGS=-buildvcs=false CI=true
 list=test/release/release.go
 number='(0|[1-9][0-9]*)'

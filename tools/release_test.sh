@@ -90,6 +90,7 @@ git commit -qam third
 attempt promises long
 attempt records ''
 MAKEFLAGS=--ignore-errors attempt promises ''
+GNUMAKEFLAGS=--ignore-errors attempt promises ''
 CI='' GOFLAGS=-run=none attempt none ''
 expect "the released version" '0.2.0 v0.2.0 "0.2.0"' "$(versions_at v0.2.0)"
 expect "the next version" '0.3.0-dev v0.3.0-dev "0.3.0-dev"' "$(versions_at HEAD)"
