@@ -66,6 +66,17 @@ func (c *bucketCluster) run(d time.Duration, busy bool) {
 	}
 }
 
+// fillDigests makes more writes than a state machine keeps checksums of. At one write a second,
+// that bounded history would grow for nine hours, and look like a leak.
+func (c *bucketCluster) fillDigests() {
+	for range 40 {
+		for i := range 1000 {
+			c.members[0].put(fmt.Sprint("key", i%10))
+		}
+		c.run(time.Second, true)
+	}
+}
+
 // compact frees what members and the test keep of old writes, so that only the archive can grow.
 func (c *bucketCluster) compact() {
 	leader := c.members[0]
@@ -128,6 +139,7 @@ func TestAnArchiveStaysLevel(t *testing.T) {
 		c := newBucketCluster(w)
 		c.start()
 		c.standby = w.follow()
+		c.fillDigests()
 		var young requestCounts
 		var youngHeap int
 		for hour := 1; hour <= *lifeHours; hour++ {
