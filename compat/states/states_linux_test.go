@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -91,9 +92,17 @@ func (s *scene) commandsSay(reason string) {
 		return string(out), err
 	}
 
+	// A member that misses heartbeats, on a full link or on a busy machine, has no leader for a
+	// moment. The commands then rightly say that instead.
+	pattern := regexp.MustCompile(reason)
 	for _, command := range []string{"status", "doctor", "ctl role add r"} {
-		out, _ := run(command, s.member.URL()) // most of them fail
-		assert.Regexp(s.t, reason, out, command)
+		testtime.UntilNoError(s.t, "the reason in the output of "+command, func() error {
+			out, _ := run(command, s.member.URL()) // most of them fail
+			if !pattern.MatchString(out) {
+				return fmt.Errorf("%q is missing in:\n%s", reason, out)
+			}
+			return nil
+		})
 	}
 	out, err := run("ctl endpoint status", s.member.URL())
 	assert.NoError(s.t, err, out)
