@@ -21,7 +21,8 @@ func TestAFullDiskSendsAWriteToAnotherMember(t *testing.T) {
 		"a client that retries":   {caller: wire.CallerRetries, cost: 1, redirected: true},
 		"a client that stays":     {caller: wire.CallerStays, cost: 1},
 		"a write that frees data": {caller: wire.CallerRetries},
-		"the only voter":          {caller: wire.CallerRetries, cost: 1, status: Status{OnlyVoter: true}},
+		"the only voter": {caller: wire.CallerRetries, cost: 1,
+			status: Status{OnlyVoter: true}},
 	} {
 		s := newShared(&Config{Settings: Settings{RedirectClients: true}})
 		s.status.Store(&c.status)
