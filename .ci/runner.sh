@@ -252,7 +252,7 @@ run_missing() {
 run_due() {
 	local name passed_at due=()
 	for name in $(steps_of nightly); do
-		if passed_at=$(passed_since "$1" "$name"); then
+		if passed_at=$(newest_pass "$name" --ancestry-path "$1..$commit"); then
 			row "$name" "passed at commit ${passed_at:0:12}"
 		else
 			due+=("$name")
@@ -387,6 +387,11 @@ main() {
 	nightly-since/2) # for tools/release.sh
 		prepare
 		run_due "$2"
+		;;
+	save-passes/1)
+		prepare
+		save_passes $(steps_of nightly)
+		return
 		;;
 	search/[12])
 		set_deadline "${2:-}"

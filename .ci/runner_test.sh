@@ -13,7 +13,7 @@ cd "$dir/repo"
 commit() { git add -A && git -c user.name=t -c user.email=t@localhost commit -qm x --allow-empty; }
 
 echo /bin/ >.gitignore
-mkdir tests
+mkdir .ci tests
 touch source harness guide.md tests/{broken,small,large,other,first,second}
 echo 'go 1' >"$TRACE.tools"
 cat >run <<'END'
@@ -259,6 +259,36 @@ runs 2 '' search soon
 runs 0 first first
 FAIL=first runs 1 first first
 runs 0 first nightly-since "$released"
+
+# Saved passes hold on another machine, under the same conditions as its own.
+machines=0
+elsewhere() { XDG_CACHE_HOME=$dir/machine$machines "$@"; }
+new_machine() { machines=$((machines + 1)); }
+elsewhere runs 0 'first second' nightly-since "$released"
+runs 0 '' save-passes
+saved=$(git rev-parse HEAD)
+commit
+new_machine
+elsewhere runs 0 '' nightly-since "$released"
+prints "^first .*passed at commit ${saved:0:12}"
+elsewhere runs 0 '' save-passes
+git diff --quiet || fail "a machine without results has changed the saved passes"
+elsewhere runs 0 'first second' nightly-since "$saved"
+echo more >>tests/second
+commit
+new_machine
+elsewhere runs 0 second nightly-since "$released"
+
+# A failure cancels a saved pass: here at once, and on other machines when it is saved.
+git checkout -q "$saved"
+FAIL=first elsewhere runs 1 first first
+git checkout -q -
+FAIL=first elsewhere runs 1 first nightly-since "$released"
+elsewhere runs 0 '' save-passes
+prints '^first has no pass'
+commit
+new_machine
+elsewhere runs 0 first nightly-since "$released"
 
 # A step that is run by its name uses no cache. The lane "real" runs one package at a time.
 runs 0 '' settings
