@@ -35,7 +35,7 @@ func churnScene(p *Plan, keys int, cpu float64) *scene {
 		}
 		return errors.Join(compactAll(ctx, c, true), c.Close())
 	}
-	return &scene{prepare: load, rows: []row{{
+	return &scene{prepare: load, slow: true, rows: []row{{
 		work: fmt.Sprintf("routine compaction after %d changes, with %d keys",
 			(hotChanges+1)*p.HotKeys, keys),
 		measure: func(ctx context.Context, s *subject) (report.Sample, error) {

@@ -120,6 +120,8 @@ type view struct {
 	Lists     []report.ListsRow
 	Disks     diskRows
 
+	CompactionReads []line
+
 	Puts       *report.Figure
 	Gets       *report.Figure
 	Killed     *report.Figure
@@ -144,6 +146,11 @@ func viewOf(run *report.Report) view {
 	for _, m := range putParts.metrics {
 		if f := putParts.figure(run, m); f != nil {
 			v.PutParts = append(v.PutParts, f)
+		}
+	}
+	for _, r := range []row{smallCompaction, largeCompaction} {
+		if f := r.figure(run, report.ReadBytes); f != nil {
+			v.CompactionReads = append(v.CompactionReads, line{r.label, f})
 		}
 	}
 	for _, r := range rows {

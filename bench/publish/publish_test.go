@@ -73,6 +73,25 @@ func TestTheReadmeNamesOnlyClearLosses(t *testing.T) {
 	}
 }
 
+// etcd's count leaves out its mapped file, so it would look like a loss of cairn.
+func TestThePageHasOnlyCairnsReadsOfACompaction(t *testing.T) {
+	pages, err := render(root, &report.Report{Rows: []*report.Row{{
+		Work:  "routine compaction after 5500 changes, with 200000 keys",
+		Etcd:  []report.Sample{{report.CPU: 2, report.ReadBytes: 7.7e6}},
+		Cairn: []report.Sample{{report.CPU: 1, report.ReadBytes: 45e6}},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "\n  - compaction after 5500 changes, 200,000 keys of 2 KB: 45.0 MB\n"
+	if !strings.Contains(pages[page], want) {
+		t.Errorf("no %q in:\n%s", want, pages[page])
+	}
+	if strings.Contains(pages[page], "7.7 MB") {
+		t.Errorf("the page has the bytes of etcd:\n%s", pages[page])
+	}
+}
+
 func TestOnlyClearGainsCountAsAhead(t *testing.T) {
 	pages, err := render(root, &report.Report{Rows: []*report.Row{{Work: "put, 1000 clients",
 		Etcd: []report.Sample{{report.Throughput: 100, report.P99: 1, report.CPUPerOp: 1},

@@ -35,6 +35,15 @@ var (
 	loaded = show("memory with .* after load", "large store: memory", report.Memory)
 )
 
+// The text also has the bytes that cairn reads in these rows. No table can compare them, because
+// the kernel does not count what etcd reads from its mapped file.
+var (
+	smallCompaction = show("routine compaction after 5500 .* 20000 keys",
+		"compaction after 5500 changes, 20,000 keys of 2 KB", report.CPU)
+	largeCompaction = show("routine compaction after 5500 .* 200000 keys",
+		"compaction after 5500 changes, 200,000 keys of 2 KB", report.CPU)
+)
+
 // putParts stands in the text, and not in a table.
 var putParts = show("3 members: the parts of a put", "",
 	report.InClient, report.InSync, report.InApply, report.InNetwork)
@@ -79,10 +88,7 @@ var rows = []row{
 		report.MaxWrite),
 	show("busy: large overwrites", "txns of 100 overwrites of 10 KB, with compactions",
 		report.Throughput, report.MaxWrite, report.Size),
-	show("routine compaction after 5500 .* 20000 keys",
-		"compaction after 5500 changes, 20,000 keys of 2 KB", report.CPU),
-	show("routine compaction after 5500 .* 200000 keys",
-		"compaction after 5500 changes, 200,000 keys of 2 KB", report.CPU),
+	smallCompaction, largeCompaction,
 	show("aged by 4320 flushes: start", "a quiet member after a day (4320 flushes): start",
 		report.Time, report.OfRestored),
 	show("aged by 4320 flushes: backup", "a quiet member after a day (4320 flushes): backup",
