@@ -8,10 +8,11 @@
 #   COMMIT.bad   an empty file for each commit at which the step has failed
 #   last         the commit of the newest pass, and the key of the step's own files
 #   ended        an empty file with the time at which the step last came to its end
+#   LINE.loaded  an empty file for each line of .ci/nightly-passes that this machine has read
 # shellcheck disable=SC2154 # the variables of runner.sh and of .ci/run
 
 results=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/results
-saved_passes=.ci/nightly-passes
+saved_passes=.ci/nightly-passes # see passes.sh
 tree='' commit='' shared_key=''
 
 short_hash() { sha256sum | cut -c 1-24; }
@@ -26,7 +27,8 @@ read_tree() {
 
 tree_is_unchanged() { [ "$(read_tree "$work/index.now")" = "$tree" ]; }
 
-list_files() { GIT_INDEX_FILE=$work/index git ls-files --stage "$@"; }
+# The saved passes are no input. Otherwise their commit would cancel some of them.
+list_files() { GIT_INDEX_FILE=$work/index git ls-files --stage "$@" ":!$saved_passes"; }
 
 # read_inputs builds the program, and reads the inputs that all steps have.
 read_inputs() {
@@ -65,9 +67,11 @@ stored_times() {
 	head -n 1 "$file"
 }
 
+tree_is_committed() { [ "$tree" = "$(git rev-parse "$commit^{tree}")" ]; }
+
 # note_commit NAME notes that a step holds for this commit, unless the tree differs from it.
 note_commit() {
-	[ "$tree" = "$(git rev-parse "$commit^{tree}")" ] || return 0
+	tree_is_committed || return 0
 	echo "$commit $(own_key "$1")" >"$results/$1/last"
 }
 
@@ -97,50 +101,19 @@ failed_before() {
 	[ ! -e "$log" ] || echo ", but has failed before: $log"
 }
 
-# known_passes NAME prints the commits at which the step has passed with today's own files: the
-# newest one of this machine, and the saved one.
-known_passes() {
-	local name passed_at key today
-	today=$(own_key "$1")
-	if [ -s "$results/$1/last" ]; then
-		read -r passed_at key <"$results/$1/last"
-		[ "$key" != "$today" ] || echo "$passed_at"
-	fi
-	[ -e $saved_passes ] || return 0
-	while read -r name passed_at key; do
-		[ "$name $key" = "$1 $today" ] || continue
-		# A failure here may be newer than the saved pass of the same commit.
-		[ -e "$results/$1/$passed_at.bad" ] || echo "$passed_at"
-	done <$saved_passes
-}
-
-# newest_pass NAME RANGE... prints the newest commit of a range at which the step has passed with
-# today's own files. It fails if there is none, or if the step has failed at a later commit.
+# newest_pass NAME RANGE... prints the commit of the step's newest pass. It fails unless that commit
+# is in the range, and the step's own files are the same today.
 newest_pass() {
-	local passed_at later
-	passed_at=$(git rev-list "${@:2}" | grep -xFf <(known_passes "$1") | sed -n 1p) || return 1
+	local passed_at key later
+	[ -s "$results/$1/last" ] || return 1
+	read -r passed_at key <"$results/$1/last"
+	[ "$key" = "$(own_key "$1")" ] || return 1
+	git rev-list "${@:2}" | grep -x "$passed_at" || return 1
 
 	# A bisection passes at older commits, which repairs nothing.
 	for later in $(git rev-list "$passed_at..$commit"); do
 		[ ! -e "$results/$1/$later.bad" ] || return 1
 	done
-	echo "$passed_at"
-}
-
-# save_passes NAME... writes the newest pass of each step into the repository. The nightly steps
-# take so long that the machine which has run them may be gone before the release.
-save_passes() {
-	local name passed_at
-	echo '# ".ci/run save-passes" writes this file: step, commit, key of its files.' >"$work/passes"
-	for name; do
-		if passed_at=$(newest_pass "$name" "$commit"); then
-			echo "$name $passed_at $(own_key "$name")" >>"$work/passes"
-		else
-			echo "$name has no pass with its present files"
-		fi
-	done
-	cp "$work/passes" $saved_passes
-	echo "Commit $saved_passes, so that a release on another machine finds these passes."
 }
 
 # oldest_first NAME... sorts steps by their last end. So a run goes on where the last one has

@@ -5,6 +5,8 @@
 shopt -s inherit_errexit
 # shellcheck source=results.sh
 . "$(dirname "${BASH_SOURCE[0]}")/results.sh"
+# shellcheck source=passes.sh
+. "$(dirname "${BASH_SOURCE[0]}")/passes.sh"
 
 logs=bin/ci
 declare -a steps=() rows=()
@@ -313,6 +315,7 @@ prepare() {
 	find "$logs" -mindepth 1 -maxdepth 1 ! -name findings -mtime +7 -exec rm -rf {} +
 
 	read_inputs
+	load_passes
 	for name in "${steps[@]}"; do
 		keeps_results "$name" || continue
 		own_key "$name" >/dev/null || die "correct the files of the step $name in .ci/run"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests runner.sh and results.sh with fake steps, in a small repository.
+# Tests runner.sh, results.sh and passes.sh with fake steps, in a small repository.
 set -euo pipefail
 CI_DIR=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d)
@@ -10,11 +10,12 @@ unset SEED GOFLAGS
 . "$CI_DIR/../test/testtime/wait.sh"
 git init -q "$dir/repo"
 cd "$dir/repo"
-commit() { git add -A && git -c user.name=t -c user.email=t@localhost commit -qm x --allow-empty; }
+export GIT_{AUTHOR,COMMITTER}_NAME=t GIT_{AUTHOR,COMMITTER}_EMAIL=t@localhost
+commit() { git add -A && git commit -qm x --allow-empty; }
 
 echo /bin/ >.gitignore
 mkdir .ci tests
-touch source harness guide.md tests/{broken,small,large,other,first,second}
+touch source harness guide.md .ci/commands tests/{broken,small,large,other,first,second}
 echo 'go 1' >"$TRACE.tools"
 cat >run <<'END'
 #!/usr/bin/env bash
@@ -47,7 +48,7 @@ step other idle 1 tests/other built other
 suite release 3
 step large real 1 tests/large built large
 suite nightly 12
-step first real 1 tests/first at_night first
+step first real 1 'tests/first .ci' at_night first
 step second real 10 tests/second at_night second
 suite search
 [ -z "${SEARCH:-}" ] || step finds real 1 - finds
@@ -260,35 +261,63 @@ runs 0 first first
 FAIL=first runs 1 first first
 runs 0 first nightly-since "$released"
 
-# Saved passes hold on another machine, under the same conditions as its own.
-machines=0
-elsewhere() { XDG_CACHE_HOME=$dir/machine$machines "$@"; }
-new_machine() { machines=$((machines + 1)); }
-elsewhere runs 0 'first second' nightly-since "$released"
-runs 0 '' save-passes
-saved=$(git rev-parse HEAD)
+# A pass on a merged branch does not count if that branch lacks the last release.
+git checkout -q -b side
 commit
-new_machine
-elsewhere runs 0 '' nightly-since "$released"
-prints "^first .*passed at commit ${saved:0:12}"
-elsewhere runs 0 '' save-passes
-git diff --quiet || fail "a machine without results has changed the saved passes"
-elsewhere runs 0 'first second' nightly-since "$saved"
-echo more >>tests/second
-commit
-new_machine
-elsewhere runs 0 second nightly-since "$released"
-
-# A failure cancels a saved pass: here at once, and on other machines when it is saved.
-git checkout -q "$saved"
-FAIL=first elsewhere runs 1 first first
+runs 0 'first second' first second
 git checkout -q -
-FAIL=first elsewhere runs 1 first nightly-since "$released"
-elsewhere runs 0 '' save-passes
-prints '^first has no pass'
+next_commit
+git merge -q --no-edit side
+runs 0 'first second' nightly-since HEAD^
+
+# Saved passes hold on another machine, under the same conditions as its own.
+on() { XDG_CACHE_HOME=$dir/machine-$1 "${@:2}"; }
+save() { runs 0 '' save-passes && commit; }
+passed_at=$(git rev-parse HEAD)
+save
+on a runs 0 '' nightly-since "$released"
+prints "^first .*passed at commit ${passed_at:0:12}"
+on b runs 0 '' save-passes
+git diff --quiet || fail "a machine without results has changed the saved passes"
+on b runs 0 'first second' nightly-since "$passed_at"
+echo more >>tests/second
+runs 2 '' save-passes
+git diff --quiet .ci || fail "a refusal has changed the saved passes"
 commit
-new_machine
-elsewhere runs 0 first nightly-since "$released"
+on c runs 0 second nightly-since "$released"
+
+# Of a saved pass and a pass of this machine, the newer one counts.
+commit
+on a runs 0 second second
+commit
+on c runs 0 first first
+first_at=$(git rev-parse HEAD)
+on a save
+on c runs 0 '' nightly-since "$released"
+prints "^first .*passed at commit ${first_at:0:12}"
+prints "^second .*passed at commit $(git rev-parse --short=12 "$first_at^")"
+
+# A failure cancels a saved pass, also if its commit is rewritten, or if the pass arrives later.
+commit
+FAIL=first on a runs 1 first first
+git commit -q --amend --allow-empty -m rewritten
+on a runs 0 first nightly-since "$released"
+git checkout -q "$passed_at"
+FAIL=first on d runs 1 first first
+git checkout -q -
+on d runs 0 first nightly-since "$released"
+
+# A saved failure cancels the passes of other machines, until one of them passes again.
+commit
+FAIL=first on c runs 1 first first
+on c save
+prints '^first needs a run'
+on a save
+FAIL=first on e runs 1 first nightly-since "$released"
+on d runs 0 first nightly-since "$released"
+on d runs 0 '' nightly-since "$released"
+on d save
+on c runs 0 '' nightly-since "$released"
 
 # A step that is run by its name uses no cache. The lane "real" runs one package at a time.
 runs 0 '' settings

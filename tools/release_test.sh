@@ -7,7 +7,7 @@ trap 'rm -rf "$dir"' EXIT
 export TRACE=$dir/trace XDG_CACHE_HOME=$dir/cache
 export GIT_{AUTHOR,COMMITTER}_NAME=t GIT_{AUTHOR,COMMITTER}_EMAIL=t@localhost
 git init -q "$dir/repo"
-cp --parents .gitignore .ci/{runner,results}.sh tools/release.sh deploy/helm/cairn/Chart.yaml \
+cp --parents .gitignore .ci/{runner,results,passes}.sh tools/release.sh deploy/helm/cairn/Chart.yaml \
 	internal/base/buildinfo/buildinfo.go "$dir/repo"
 cd "$dir/repo"
 git commit -qm first --allow-empty
