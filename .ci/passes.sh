@@ -61,6 +61,5 @@ save_passes() { # NAME...
 		echo "$name needs a run: it has not passed with its present files, or has failed since"
 	done
 	cp "$work/passes" "$saved_passes"
-	load_passes # the lines are no news for this machine, whatever happens here later
 	echo "Commit $saved_passes before the next run: a pass with uncommitted changes is not saved."
 }

@@ -293,6 +293,7 @@ commit
 on c runs 0 first first
 first_at=$(git rev-parse HEAD)
 on a save
+next_commit
 on c runs 0 '' nightly-since "$released"
 prints "^first .*passed at commit ${first_at:0:12}"
 prints "^second .*passed at commit $(git rev-parse --short=12 "$first_at^")"
