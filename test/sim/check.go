@@ -209,8 +209,17 @@ func (s *system) awaitConverged() {
 	}
 }
 
+// finishCompactions takes the steps that the simulated members have left.
+func (s *system) finishCompactions() {
+	for _, m := range s.present() {
+		if m.up {
+			compactAll(m.machine)
+		}
+	}
+}
+
 // checkReplay applies the whole log to an empty machine, in batches of other sizes, and compares
-// the result with all members.
+// the result with all members. They must have finished their compactions.
 func (s *system) checkReplay() {
 	if ok, why := s.converged(); !ok {
 		fail("recovery", "%s", why)
@@ -234,7 +243,6 @@ func (s *system) checkReplay() {
 	s.checkArchive(base, eng)
 	want := dump(eng)
 	for _, m := range s.present() {
-		compactAll(m.machine)
 		if dump(m.machine.Engine()) != want {
 			fail("state", "%v: replaying the log gives another state: %s", m,
 				difference(m.machine.Engine(), eng))

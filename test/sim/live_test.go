@@ -54,6 +54,7 @@ func playLive(t *testing.T, o Options, defect host.Sabotage) (rep Report, err er
 		defer l.stop()
 		rep, err = s.checked(o, func() {
 			s.play(o.Duration)
+			l.awaitCompactions()
 			s.checkReplay()
 		})
 	})
@@ -98,6 +99,27 @@ func (l *live) call(f func()) {
 	synctest.Wait()
 	l.w.now = time.Since(l.began)
 	f()
+}
+
+// awaitCompactions waits until each host has finished its compactions. The driver must not take
+// these steps itself, because the applier of a host owns its machine.
+func (l *live) awaitCompactions() {
+	waiting := 0
+	for _, m := range l.present() {
+		p, revision := m.process.(*hosted), m.KV().CompactRev()
+		waiting++
+		_ = p.spawn(func() {
+			err := p.host.AwaitCompaction(p.ctx, revision)
+			p.post(func() {
+				must(err)
+				waiting--
+			})
+		})
+	}
+	if !l.until(maxSettle, func() bool { return waiting == 0 }) {
+		fail("recovery", "%d members have not finished a compaction after %v", waiting, maxSettle)
+	}
+	l.awaitConverged()
 }
 
 // stop ends all hosts. The bubble fails the test if a goroutine is left.

@@ -208,6 +208,7 @@ func (s *system) checked(o Options, f func()) (rep Report, err error) {
 
 // checkEnd makes the checks that need the whole run.
 func (s *system) checkEnd() {
+	s.finishCompactions()
 	s.checkReplay()
 	s.checkHistory()
 }
