@@ -53,52 +53,66 @@ func TestEachReleaseHasItsFixtures(t *testing.T) {
 	}
 }
 
-// The first start may convert the data. The second one shows that they have survived that, together
-// with new writes.
 func TestStoredDataOpens(t *testing.T) {
 	for _, fixture := range Fixtures() {
 		t.Run(fixture, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			require.NoError(t, Unpack(fixture, dir))
-			want := readAnswers(t, dir)
-
-			cfg := memberConfig(t, filepath.Join(dir, "data"))
-			switch path.Base(fixture) {
-			case "backup":
-				var notes strings.Builder
-				restore := etcdutl.Program{Stdout: &notes, Stderr: &notes, Args: []string{
-					"snapshot", "restore", filepath.Join(dir, "backup.db"),
-					"--data-dir", cfg.DataDir}}
-				require.Zero(t, restore.Run(), &notes)
-				require.NotContains(t, notes.String(), "are missing", "a gap in the revisions")
-			case "archive":
-				restore := etcdutl.Program{Stdout: t.Output(), Stderr: t.Output(), Args: []string{
-					filepath.Join(dir, "archive"), "--data-dir", cfg.DataDir,
-					"--at", "latest", "--bump-revision", "0",
-					"--archive-key-file", filepath.Join(dir, "archive.key")}}
-				require.Zero(t, restore.RunRestore())
-			case "copied":
-				cfg.ForceNewCluster = true
-			case "standby", "standby-late":
-				finishStandby(t, dir, path.Base(fixture) == "standby-late")
-			}
-			data := datadir.Dir{Path: cfg.DataDir}
-			files, state := want.take("file "), want.take("state ")
-			compare(t, "", files, askFiles(t, data, files))
-			serve(t, cfg, func(c *caller) {
-				compare(t, fixture, want, c.askWithLogins())
-				must(c.Put(c.ctx, "today", "v"))(t)
-				c.v2("root", http.MethodPut, "keys/today", "value=v")
-				want = c.ask()
-			})
-			cfg = memberConfig(t, cfg.DataDir)
-			serve(t, cfg, func(c *caller) { compare(t, fixture, want, c.ask()) })
-			require.NoError(t, datadir.Verify(t.Output(), data))
-			require.False(t, must(data.Scan())(t).HasOffer, "a restore could delete the writes")
-			compare(t, "", state, askState(t, data))
+			checkFixture(t, fixture, dir, readAnswers(t, dir))
 		})
 	}
+}
+
+// "make release" writes its fixtures after all other checks. Without this test, a writer that
+// expects the files of an earlier release would fail only there.
+func TestTheFixturesOfThisProgramOpen(t *testing.T) {
+	for _, kind := range kinds("HEAD") {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			checkFixture(t, kind, dir, writeFixture(t, kind, dir))
+		})
+	}
+}
+
+// checkFixture starts a member twice. The first start may convert the data. The second one shows
+// that they have survived that, together with new writes.
+func checkFixture(t *testing.T, fixture, dir string, want answers) {
+	cfg := memberConfig(t, filepath.Join(dir, "data"))
+	switch path.Base(fixture) {
+	case "backup":
+		var notes strings.Builder
+		restore := etcdutl.Program{Stdout: &notes, Stderr: &notes, Args: []string{
+			"snapshot", "restore", filepath.Join(dir, "backup.db"),
+			"--data-dir", cfg.DataDir}}
+		require.Zero(t, restore.Run(), &notes)
+		require.NotContains(t, notes.String(), "are missing", "a gap in the revisions")
+	case "archive":
+		restore := etcdutl.Program{Stdout: t.Output(), Stderr: t.Output(), Args: []string{
+			filepath.Join(dir, "archive"), "--data-dir", cfg.DataDir,
+			"--at", "latest", "--bump-revision", "0",
+			"--archive-key-file", filepath.Join(dir, "archive.key")}}
+		require.Zero(t, restore.RunRestore())
+	case "copied":
+		cfg.ForceNewCluster = true
+	case "standby", "standby-late":
+		finishStandby(t, dir, path.Base(fixture) == "standby-late")
+	}
+	data := datadir.Dir{Path: cfg.DataDir}
+	files, state := want.take("file "), want.take("state ")
+	compare(t, "", files, askFiles(t, data, files))
+	serve(t, cfg, func(c *caller) {
+		compare(t, fixture, want, c.askWithLogins())
+		must(c.Put(c.ctx, "today", "v"))(t)
+		c.v2("root", http.MethodPut, "keys/today", "value=v")
+		want = c.ask()
+	})
+	cfg = memberConfig(t, cfg.DataDir)
+	serve(t, cfg, func(c *caller) { compare(t, fixture, want, c.ask()) })
+	require.NoError(t, datadir.Verify(t.Output(), data))
+	require.False(t, must(data.Scan())(t).HasOffer, "a restore could delete the writes")
+	compare(t, "", state, askState(t, data))
 }
 
 func readAnswers(t *testing.T, dir string) (a answers) {

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,12 +39,17 @@ func askFiles(t *testing.T, d datadir.Dir, want answers) answers {
 		}
 		a.add("file notes", map[string]any{"cluster": of, "revisions": revisions})
 	}
-	a.add("file dropped", must(d.Dropped())(t))
+	a.add("file dropped", sortedURLs(must(d.Dropped())(t)...))
 	if o := must(d.Offer())(t); o != nil {
 		a.add("file offer", o.Cluster, o.Me, o.Data, o.Archive, len(o.Members),
 			o.Members[0].ID, o.Members[0].PeerURLs)
 	}
 	return a
+}
+
+// sortedURLs hides the order of the members, which follows their IDs and differs in each run.
+func sortedURLs(urls ...string) []string {
+	return slices.Sorted(slices.Values(urls))
 }
 
 // askState reads the database of a stopped member.
@@ -116,7 +122,7 @@ func writeAutopilot(t *testing.T, dir string) answers {
 	a.add("state charter", 2, fmt.Sprintf("%.8x", sha256.Sum256([]byte(token))),
 		[]string{removed.PeerURL(), learner})
 	a.add("state has level 4", true)
-	a.add("file dropped", []string{lost.PeerURL()})
+	a.add("file dropped", sortedURLs(lost.PeerURL(), m.PeerURL()))
 	a.add("file notes", secondLine(t, m.Dir, "notes"))
 	require.NoError(t, os.Rename(m.Dir, filepath.Join(dir, "data")))
 	return a
