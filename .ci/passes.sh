@@ -4,7 +4,7 @@
 # A line of the file has one of two forms:
 #
 #   STEP COMMIT KEY      the step has passed at this commit. KEY is the key of its own files
-#   STEP COMMIT failed   the step has failed at this commit, and has not passed since
+#   STEP COMMIT failed   the step has failed at this commit, and has no pass that counts
 # shellcheck disable=SC2154 # the variables of runner.sh and results.sh
 
 # load_passes adds the saved results to those of this machine. It takes each line only once, so
@@ -22,7 +22,7 @@ load_passes() {
 load_result() { # FOLDER COMMIT KEY
 	if [ "$3" = failed ]; then
 		touch "$1/$2.bad"
-		rm -f "$1/last" "$1"/*.passed
+		has_passed_after "$1" "$2" || rm -f "$1/last" "$1"/*.passed
 	elif [ -e "$1/$2.bad" ]; then
 		return 0 # this machine's failure at the same commit may be the newer result
 	elif [ -s "$1/last" ] && is_ancestor "$2" "$(cut -d ' ' -f 1 "$1/last")"; then
@@ -32,18 +32,17 @@ load_result() { # FOLDER COMMIT KEY
 	fi
 }
 
-is_ancestor() { git merge-base --is-ancestor "$1" "$2" 2>/dev/null; }
+has_passed_after() { # FOLDER COMMIT
+	[ -s "$1/last" ] && is_before "$2" "$(cut -d ' ' -f 1 "$1/last")"
+}
 
-# newest_failure NAME prints the newest commit of this branch at which the step has failed.
-newest_failure() {
-	local at
-	for at in $(git rev-list "$commit"); do
-		if [ -e "$results/$1/$at.bad" ]; then
-			echo "$at"
-			return 0
-		fi
+# list_failures NAME prints a line for each failure of the step. It does not look at the branch,
+# because a rebase takes a commit off the branch, and repairs nothing.
+list_failures() {
+	local file
+	for file in "$results/$1"/*.bad; do
+		if [ -e "$file" ]; then echo "$1 $(basename "$file" .bad) failed"; fi
 	done
-	return 1
 }
 
 save_passes() { # NAME...
@@ -55,9 +54,7 @@ save_passes() { # NAME...
 			echo "$name $at $(own_key "$name")" >>"$work/passes"
 			continue
 		fi
-		if at=$(newest_failure "$name"); then
-			echo "$name $at failed" >>"$work/passes"
-		fi
+		list_failures "$name" >>"$work/passes"
 		echo "$name needs a run: it has not passed with its present files, or has failed since"
 	done
 	cp "$work/passes" "$saved_passes"

@@ -114,7 +114,15 @@ newest_pass() {
 	for later in $(git rev-list "$passed_at..$commit"); do
 		[ ! -e "$results/$1/$later.bad" ] || return 1
 	done
+
+	# The commit of a failure may have left the branch in a rebase.
+	for later in "$results/$1"/*.bad; do
+		if is_before "$passed_at" "$(basename "$later" .bad)"; then return 1; fi
+	done
 }
+
+is_ancestor() { git merge-base --is-ancestor "$1" "$2" 2>/dev/null; }
+is_before() { [ "$1" != "$2" ] && is_ancestor "$1" "$2"; }
 
 # oldest_first NAME... sorts steps by their last end. So a run goes on where the last one has
 # stopped, also if a new commit has changed all inputs.

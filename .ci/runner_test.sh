@@ -320,6 +320,29 @@ on d runs 0 '' nightly-since "$released"
 on d save
 on c runs 0 '' nightly-since "$released"
 
+# A saved failure does not cancel the pass of its repair.
+next_commit
+FAIL=first on c runs 1 first first
+next_commit
+on d runs 0 first first
+on c save
+next_commit
+on d runs 0 '' nightly-since "$released"
+
+# A failure at a rewritten commit is saved, too.
+next_commit
+FAIL=first on c runs 1 first first
+git commit -q --amend --allow-empty -m rewritten
+on c save
+on d runs 0 first nightly-since "$released"
+
+# A failure at a rewritten commit cancels an older pass that arrives later.
+next_commit
+FAIL=first on c runs 1 first first
+git commit -q --amend --allow-empty -m rewritten
+on d save
+on c runs 0 first nightly-since "$released"
+
 # A step that is run by its name uses no cache. The lane "real" runs one package at a time.
 runs 0 '' settings
 prints '^fresh=1 '
