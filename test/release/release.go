@@ -29,6 +29,7 @@ var All = []Release{
 	{"0.5.0", "b7d925e0"},
 	{"0.6.0", "fdaa14e8"},
 	{"0.7.0", "ee61aafc"},
+	{"0.8.0", "485c9052"},
 }
 
 // Commits are the commits of All.
