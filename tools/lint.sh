@@ -17,7 +17,7 @@ cd -P "$(dirname "$0")/.."
 base=${LINT_BASE:-bc8fa494}
 style_base=${LINT_BASE:-2c3dbc99}
 tags=e2e,long # the tag sabotage has its own run: with it, Go compiles most packages again
-vetted=(. bench compat compat/robustness compat/rpc docs/site)
+vetted=(. bench compat compat/frameworks compat/robustness compat/rpc docs/site)
 golangci_version=2.12.2
 shellcheck_version=0.11.0
 actionlint_version=1.7.12
