@@ -45,6 +45,8 @@ type Start struct {
 
 	// Apply sets Dropped to the peer URLs of the members before this start has removed the others.
 	Dropped []string
+	// Apply sets firstStart if the cluster is new or restored, and has not run yet.
+	firstStart bool
 }
 
 // Plan gets the facts that Decide needs. It writes nothing. joined is the result of AwaitCluster.
@@ -109,6 +111,7 @@ func (p *Process) localFacts(
 // Apply carries a decision out on the open log. It notes force-new-cluster last: if a crash comes
 // before that, the member is alone, and a repetition does no harm.
 func (p *Process) Apply(start *Start, log *wal.Log, read *wal.Recovered, v *machine.View) error {
+	start.firstStart = start.Mode != Join && read.HardState.GetTerm() <= machine.FoundingTerm
 	if start.QuorumReturned {
 		p.Log.Warn("the cluster has a quorum again: starting without a recovery")
 	}

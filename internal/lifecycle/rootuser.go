@@ -20,30 +20,39 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// authFacts decide what a password for root does. All but the last are replicated, so the result
-// does not depend on the member, or on how it has started.
+// ownAuthRevision is the revision of a table of users in which only enableAuth has made changes.
+const ownAuthRevision = 4
+
+// authFacts decide what a password for root does. All but the last two are replicated.
 type authFacts struct {
 	enabled   bool
 	turnedOff bool // by "auth disable"
 	prepared  bool // an operator has set up root and others here, but has not run "auth enable"
+	edited    bool // root has its role, and somebody else than enableAuth has changed the users
 	used      bool // a client has written to the store, or may be reading it
-	onlyIfNew bool // the password is that of ETCD_ROOT_PASSWORD
+
+	firstStart bool // of a new or restored cluster
+	onlyIfNew  bool // the password is that of ETCD_ROOT_PASSWORD
 }
 
-func authFactsOf(v *machine.View, id cluster.ID, onlyIfNew bool) authFacts {
+func authFactsOf(v *machine.View, id cluster.ID, firstStart, onlyIfNew bool) authFacts {
 	// root is no sign of a client, because enableAuth may have been interrupted.
 	hasOthers := slices.ContainsFunc(slices.Concat(v.Auth.Users(), v.Auth.Roles()),
 		func(name string) bool { return name != auth.Root })
 	written := v.KV.Rev() > 1 || v.Tree.Used() || v.Leases.Len() > 0 || hasOthers
 	root, hasRoot := v.Auth.User(auth.Root)
+	rootHasRole := hasRoot && slices.Contains(root.Roles, auth.Root)
 	restored := v.History != nil && v.History.Kind == history.Restored
 
 	return authFacts{
 		enabled:   v.Auth.Enabled,
 		turnedOff: v.Auth.TurnedOff,
-		prepared:  hasOthers && hasRoot && slices.Contains(root.Roles, auth.Root) && !restored,
+		prepared:  rootHasRole && hasOthers && !restored,
+		edited:    rootHasRole && v.Auth.Revision > ownAuthRevision,
 		used:      written || hasServed(v, id),
-		onlyIfNew: onlyIfNew,
+
+		firstStart: firstStart,
+		onlyIfNew:  onlyIfNew,
 	}
 }
 
@@ -70,7 +79,8 @@ func decideAuth(f authFacts) (turnOn bool, whyOpen string) {
 		return false, ""
 	case f.turnedOff:
 		return false, `somebody has run "auth disable"`
-	case f.prepared:
+	case f.prepared, f.edited && !f.firstStart:
+		// Clients may rely on the open cluster, and root may have another password.
 		return false, `somebody has set up the users, but has not run "auth enable"`
 	case f.used && f.onlyIfNew:
 		return false, "ETCD_ROOT_PASSWORD closes only a new cluster"
@@ -81,7 +91,8 @@ func decideAuth(f authFacts) (turnOn bool, whyOpen string) {
 // checkUsers is the gate for a member with a password for root. The member turns authentication
 // on itself, because a later step of an installation may never run.
 func (m *Member) checkUsers(ctx context.Context) error {
-	facts := authFactsOf(m.Host.View(), m.Host.ClusterID(), m.Config.KeepsOpenStore())
+	facts := authFactsOf(m.Host.View(), m.Host.ClusterID(), m.start.firstStart,
+		m.Config.KeepsOpenStore())
 	turnOn, whyOpen := decideAuth(facts)
 	if whyOpen != "" {
 		m.Log.Warn("authentication stays off in spite of the password for root. When all clients "+

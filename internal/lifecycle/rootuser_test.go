@@ -18,6 +18,9 @@ func TestWhenAPasswordClosesTheCluster(t *testing.T) {
 		{used: true, onlyIfNew: true}:      false,
 		{turnedOff: true}:                  false,
 		{turnedOff: true, onlyIfNew: true}: false,
+		{prepared: true, firstStart: true}: false,
+		{edited: true}:                     false,
+		{edited: true, firstStart: true}:   true,
 		{enabled: true, used: true, onlyIfNew: true}: false,
 	} {
 		turnOn, whyOpen := decideAuth(facts)

@@ -47,6 +47,11 @@ func TestWhichClusterALatePasswordCloses(t *testing.T) {
 		addRole(s)
 		addRoot(s)
 	}
+	addAndDeleteUser := func(s *story) {
+		addRoot(s)
+		s.ok(s.k.UserAdd(s.ctx, "app", virtual.Password))
+		s.ok(s.k.UserDelete(s.ctx, "app"))
+	}
 	addMember := func(s *story) { s.ok(s.k.MemberAddAsLearner(s.ctx, []string{s.Add().PeerURL()})) }
 
 	for name, c := range map[string]struct {
@@ -61,6 +66,7 @@ func TestWhichClusterALatePasswordCloses(t *testing.T) {
 		"a new member":               {addMember, withBitnamisPassword, false},
 		"a role, and our variable":   {addRole, ownPassword, true},
 		"users that 0.7.0 left open": {addBoth, ownPassword, false},
+		"root and a deleted user":    {addAndDeleteUser, ownPassword, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tell(t, virtual.Features{}, func(t *testing.T, s *story) {

@@ -147,19 +147,50 @@ func TestOnlyARestoreUndoesAuthDisable(t *testing.T) {
 	require.NoError(t, readLocally(t, m))
 	require.Contains(t, m.Out.String(), "authentication stays off")
 
+	restoreOwnBackup(t, m)
+	m.Start()
+	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
+}
+
+// restoreOwnBackup stops the member "a" of an open cluster, and replaces its data with a backup.
+func restoreOwnBackup(t *testing.T, m *process.Member) {
+	t.Helper()
 	backup := filepath.Join(t.TempDir(), "backup.db")
 	run := func(args ...string) {
 		t.Helper()
-		out, err := exec.CommandContext(ctx, process.Binary, args...).CombinedOutput()
+		command := exec.CommandContext(testtime.Context(t), process.Binary, args...)
+		out, err := command.CombinedOutput()
 		require.NoError(t, err, string(out))
 	}
 	run("ctl", "--endpoints", m.Client, "snapshot", "save", backup)
 	m.Stop()
 	require.NoError(t, os.RemoveAll(m.Dir))
-	run("restore", backup, "--data-dir", m.Dir, "--name", "a", initial[0], initial[1],
-		"--initial-advertise-peer-urls", m.PeerURL())
+	run("restore", backup, "--data-dir", m.Dir, "--name", "a",
+		"--initial-cluster", "a="+m.PeerURL(), "--initial-advertise-peer-urls", m.PeerURL())
+}
+
+func TestARestartLeavesARestoredClusterOpen(t *testing.T) {
+	t.Parallel()
+	m := process.NewMember(t, "a")
+	m.Start("--initial-cluster", "a="+m.PeerURL(), "--bcrypt-cost", "4")
+	restoreOwnBackup(t, m)
 	m.Start()
-	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
+
+	ctx, c := testtime.Context(t), m.Connect()
+	for _, user := range []string{"root", "app"} {
+		_, err := c.UserAdd(ctx, user, "another password")
+		require.NoError(t, err)
+		_, err = c.RoleAdd(ctx, user)
+		require.NoError(t, err)
+		_, err = c.UserGrantRole(ctx, user, user)
+		require.NoError(t, err)
+	}
+	m.Stop()
+
+	setRootPassword(rootPassword, m)
+	m.Start()
+	require.NoError(t, readLocally(t, m))
+	require.Contains(t, m.Out.String(), "authentication stays off")
 }
 
 // Earlier releases ignore ETCD_ROOT_PASSWORD, so an upgrade must not lock their clients out. But a
