@@ -11,6 +11,8 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -117,8 +119,15 @@ func metadataKey(header string) (string, bool) {
 	if header == "Traceparent" || header == "Tracestate" || header == wire.RetryHeader {
 		return header, true
 	}
+	// Clients of etcd send tokens in such headers, which the library drops by default.
+	if key, isMetadata := strings.CutPrefix(header, runtime.MetadataHeaderPrefix); isMetadata {
+		return key, true
+	}
 	return runtime.DefaultHeaderMatcher(header)
 }
+
+// zeroTimeout matches a Grpc-Timeout that etcd takes for none. The library would end the call.
+var zeroTimeout = regexp.MustCompile(`^0+[HMSmun]$`)
 
 // graceAfterAbort is the time that the client of an aborted call has for its last response.
 const graceAfterAbort = 5 * time.Second
@@ -132,6 +141,9 @@ func (g *Gateway) call(w http.ResponseWriter, r *http.Request, interrupt func())
 		Interrupt: func() { time.AfterFunc(graceAfterAbort, func() { once.Do(interrupt) }) }}
 	defer caller.End()
 	r = r.WithContext(rpc.WithCaller(r.Context(), caller))
+	if zeroTimeout.MatchString(r.Header.Get("Grpc-Timeout")) {
+		r.Header.Del("Grpc-Timeout")
+	}
 	if h := g.kv[r.URL.Path]; h != nil && r.Method == http.MethodPost {
 		h(w, r, nil)
 	} else {

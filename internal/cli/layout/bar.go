@@ -41,7 +41,11 @@ func (b *Bar) Reader(r io.Reader) io.Reader {
 	if b.bar == nil {
 		return r
 	}
-	return b.bar.ProxyReader(r)
+	counting, err := b.bar.ProxyReader(r)
+	if err != nil {
+		return r // the bar has ended
+	}
+	return counting
 }
 
 // End ends the bar. One that is not complete stays as it is.

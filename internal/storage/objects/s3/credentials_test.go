@@ -38,7 +38,7 @@ func TestOnlyAFileWithoutTheProfileLeadsToARole(t *testing.T) {
 	for file, want := range map[string]string{
 		fileWith(t, "[default]\naws_secret_access_key hush\n"):   "a line is malformed",
 		fileWith(t, "[default]\ncredential_process = nothing\n"): "credential_process",
-		fileWith(t, "[default]\nCREDENTIAL_PROCESS = nothing\n"): "in small letters",
+		fileWith(t, "[default]\nCREDENTIAL_PROCESS = nothing\n"): "credential_process has failed",
 		t.TempDir(): "is a directory",
 		fileWith(t, "[other]\naws_access_key_id = k\n"): "there are no credentials",
 		filepath.Join(t.TempDir(), "missing"):           "there are no credentials",

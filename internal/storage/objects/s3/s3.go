@@ -124,29 +124,6 @@ func findCredentials(transport http.RoundTripper) (*credentials.Credentials, err
 	return credentials.New(explainedRole{role}), nil
 }
 
-// readCredentialsFile returns nil if there is no file, or if it has no keys for the profile. A file
-// that cannot be used is an error, because the role of the machine is somebody else.
-func readCredentialsFile() (*credentials.Credentials, error) {
-	file := &credentials.FileAWSCredentials{}
-	c := credentials.New(anyCaseFile{file})
-	v, err := c.GetWithContext(nil)
-	if err == nil && v.AccessKeyID != "" {
-		return c, nil
-	}
-	if errors.Is(err, errIdleProcess) {
-		return nil, fmt.Errorf("%s: %w", file.Filename, err)
-	}
-	_, statErr := os.Stat(file.Filename) // it also fails for a service that may not enter its home
-	if err == nil || statErr != nil || strings.HasPrefix(err.Error(), `section "`) {
-		return nil, nil
-	}
-	if _, err = os.ReadFile(file.Filename); err == nil { // the library's error may quote a secret
-		err = errors.New("a line is malformed, or its credential_process has failed")
-	}
-	return nil, fmt.Errorf("cannot use the credentials file %s: %w: correct the file, or remove it",
-		file.Filename, err)
-}
-
 // explainedRole tells a user who has forgotten the keys why cairn asks for a role.
 type explainedRole struct{ *credentials.IAM }
 
