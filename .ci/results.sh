@@ -5,15 +5,12 @@
 #
 #   KEY.passed   the times of a pass with the inputs KEY, and then the tools that it had
 #   KEY.failed   the log of a failure with these inputs
-#   COMMIT.bad   an empty file for each commit at which the step has failed
-#   last         the commit of the newest pass, and the key of the step's own files
-#   ended        an empty file with the time at which the step last came to its end
-#   LINE.loaded  an empty file for each line of .ci/nightly-passes that this machine has read
+#   ended        the result of the step's last run, the program that it has tested, and the commit.
+#                This file does not expire, because a failure holds until the step passes again
 # shellcheck disable=SC2154 # the variables of runner.sh and of .ci/run
 
 results=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/results
-saved_passes=.ci/nightly-passes # see passes.sh
-tree='' commit='' shared_key=''
+tree='' commit='' program_hash='' shared_key=''
 
 short_hash() { sha256sum | cut -c 1-24; }
 
@@ -27,20 +24,18 @@ read_tree() {
 
 tree_is_unchanged() { [ "$(read_tree "$work/index.now")" = "$tree" ]; }
 
-# The saved passes are no input. Otherwise their commit would cancel some of them.
-list_files() { GIT_INDEX_FILE=$work/index git ls-files --stage "$@" ":!$saved_passes"; }
+list_files() { GIT_INDEX_FILE=$work/index git ls-files --stage "$@"; }
 
 # read_inputs builds the program, and reads the inputs that all steps have.
 read_inputs() {
 	local program
 	mkdir -p "$results"
-	find "$results" -name '*.*' ! -name '*.bad' -type f -mtime +30 -delete
-	# A failure has to outlast the pass of a later bisection.
-	find "$results" -name '*.bad' -mtime +365 -delete
+	find "$results" -type f ! -name ended -mtime +30 -delete
 
 	tree=$(read_tree "$work/index")
 	commit=$(git rev-parse HEAD)
 	program=$(build_program)
+	program_hash=$(sha256sum <"$program" | cut -c 1-12)
 	shared_key=$({ cat "$program" && list_files -- "${private_files[@]/#/:!}"; } | short_hash)
 	list_tools | sort -u >"$work/tools"
 }
@@ -67,29 +62,24 @@ stored_times() {
 	head -n 1 "$file"
 }
 
-tree_is_committed() { [ "$tree" = "$(git rev-parse "$commit^{tree}")" ]; }
-
-# note_commit NAME notes that a step holds for this commit, unless the tree differs from it.
-note_commit() {
-	tree_is_committed || return 0
-	echo "$commit $(own_key "$1")" >"$results/$1/last"
+# note_end NAME RESULT replaces the last result of a step.
+note_end() {
+	mkdir -p "$results/$1"
+	echo "$2 $program_hash ${commit:0:12}" >"$results/$1/ended"
 }
 
 store_pass() { # NAME TIMES
-	keeps_results "$1" || return 0
 	tree_is_unchanged || return 0
-	mkdir -p "$results/$1"
-	touch "$results/$1/ended"
+	note_end "$1" passed
+	keeps_results "$1" || return 0
 	{ echo "$2" && list_tools | sort -u; } >"$results/$1/$$.part"
 	mv "$results/$1/$$.part" "$(result_path "$1").passed"
-	note_commit "$1"
 }
 
 store_failure() { # NAME LOG
+	note_end "$1" FAILED
 	keeps_results "$1" || return 0
-	mkdir -p "$results/$1"
-	touch "$results/$1/ended" "$results/$1/$commit.bad"
-	rm -f "$results/$1/last" "$(result_path "$1").passed"
+	rm -f "$(result_path "$1").passed"
 	cp "$2" "$(result_path "$1").failed"
 }
 
@@ -101,28 +91,22 @@ failed_before() {
 	[ ! -e "$log" ] || echo ", but has failed before: $log"
 }
 
-# newest_pass NAME RANGE... prints the commit of the step's newest pass. It fails unless that commit
-# is in the range, and the step's own files are the same today.
-newest_pass() {
-	local passed_at key later
-	[ -s "$results/$1/last" ] || return 1
-	read -r passed_at key <"$results/$1/last"
-	[ "$key" = "$(own_key "$1")" ] || return 1
-	git rev-list "${@:2}" | grep -x "$passed_at" || return 1
-
-	# A bisection passes at older commits, which repairs nothing.
-	for later in $(git rev-list "$passed_at..$commit"); do
-		[ ! -e "$results/$1/$later.bad" ] || return 1
-	done
-
-	# The commit of a failure may have left the branch in a rebase.
-	for later in "$results/$1"/*.bad; do
-		if is_before "$passed_at" "$(basename "$later" .bad)"; then return 1; fi
-	done
+# last_result NAME prints how the last run of a step has ended on this machine, and what it tested.
+last_result() {
+	local ended=$results/$1/ended today result program at which=another
+	if keeps_results "$1" && today=$(result_path "$1") && [ -e "$today.failed" ] &&
+		[ ! -e "$today.passed" ]; then
+		# A later pass with other inputs, as in a bisection, repairs nothing.
+		echo "FAILED with this program $program_hash: see $today.failed"
+	elif [ -s "$ended" ]; then
+		read -r result program at <"$ended"
+		[ "$program" != "$program_hash" ] || which=this
+		echo "$result with $which program $program, at commit $at," \
+			"on $(date -r "$ended" +%F)$(failed_before "$1")"
+	else
+		echo "not run"
+	fi
 }
-
-is_ancestor() { git merge-base --is-ancestor "$1" "$2" 2>/dev/null; }
-is_before() { [ "$1" != "$2" ] && is_ancestor "$1" "$2"; }
 
 # oldest_first NAME... sorts steps by their last end. So a run goes on where the last one has
 # stopped, also if a new commit has changed all inputs.

@@ -5,8 +5,6 @@
 shopt -s inherit_errexit
 # shellcheck source=results.sh
 . "$(dirname "${BASH_SOURCE[0]}")/results.sh"
-# shellcheck source=passes.sh
-. "$(dirname "${BASH_SOURCE[0]}")/passes.sh"
 
 logs=bin/ci
 declare -a steps=() rows=()
@@ -97,7 +95,7 @@ print_table() {
 	echo
 	table_line step lane seconds budget cpu result
 	[ ${#rows[@]} = 0 ] || printf '%s\n' "${rows[@]}" | sort -sb -k 2,2
-	table_line "in all" '' $SECONDS "$total_budget" '' "at commit ${commit:0:12}"
+	table_line "in all" '' $SECONDS "$total_budget" '' "program $program_hash, at commit ${commit:0:12}"
 }
 
 one_package_at_a_time() { export GOFLAGS="${GOFLAGS:-} -p=1 -parallel=2"; }
@@ -241,7 +239,6 @@ run_missing() {
 	local name times missing=()
 	for name; do
 		if [ -z "$fresh" ] && times=$(stored_times "$name"); then
-			note_commit "$name"
 			row "$name" "passed in an earlier run$(failed_before "$name")" "${times% *}" "${times#* }"
 		else
 			missing+=("$name")
@@ -250,17 +247,17 @@ run_missing() {
 	run_steps "${missing[@]}"
 }
 
-# run_due COMMIT runs the nightly steps that a release after that commit still needs.
-run_due() {
-	local name passed_at due=()
+# print_nightly_results fails while the last result of a nightly step is a failure. It runs no step.
+print_nightly_results() {
+	local name result failures=()
 	for name in $(steps_of nightly); do
-		if passed_at=$(newest_pass "$name" --ancestry-path "$1..$commit"); then
-			row "$name" "passed at commit ${passed_at:0:12}"
-		else
-			due+=("$name")
-		fi
+		result=$(last_result "$name")
+		printf '%-18s %s\n' "$name" "$result"
+		[[ $result != FAILED* ]] || failures+=("$name")
 	done
-	run_missing "${due[@]}"
+	[ ${#failures[@]} != 0 ] || return 0
+	echo "FAILED. Repair the cause, and then run: .ci/run ${failures[*]}"
+	exit 1
 }
 
 # search runs rounds with new seeds until the time is over. Each lane takes its rounds in turn, in
@@ -315,7 +312,6 @@ prepare() {
 	find "$logs" -mindepth 1 -maxdepth 1 ! -name findings -mtime +7 -exec rm -rf {} +
 
 	read_inputs
-	load_passes
 	for name in "${steps[@]}"; do
 		keeps_results "$name" || continue
 		own_key "$name" >/dev/null || die "correct the files of the step $name in .ci/run"
@@ -387,13 +383,9 @@ main() {
 		[ $# = 2 ] || set_deadline 60
 		search
 		;;
-	nightly-since/2) # for tools/release.sh
+	nightly-results/1)
 		prepare
-		run_due "$2"
-		;;
-	save-passes/1)
-		prepare
-		save_passes $(steps_of nightly)
+		print_nightly_results
 		return
 		;;
 	search/[12])

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests runner.sh, results.sh and passes.sh with fake steps, in a small repository.
+# Tests runner.sh and results.sh with fake steps, in a small repository.
 set -euo pipefail
 CI_DIR=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d)
@@ -197,7 +197,6 @@ done
 
 # A night stops at its time. The next one goes on there, also with a new program.
 commit
-released=$(git rev-parse HEAD)
 runs 0 first nightly "$(date -d '9 minutes' +%H:%M)"
 prints '^second .*the time is too short'
 prints '^STOPPED'
@@ -215,34 +214,41 @@ prints '^second .*FAILED'
 ended
 runs 0 second second
 
-# A release needs a pass of each nightly step at a commit of its branch after the last release.
+# A nightly result names the program that it has tested. Another machine has no results.
 next_commit() { echo "$SRANDOM" >>source && commit; }
-next_commit
-runs 0 'first second' nightly-since "$released"
-next_commit
-runs 0 '' nightly-since "$released"
-echo more >>tests/second
-commit
-runs 0 second nightly-since "$released"
-FAIL=first runs 1 first first
-echo uncommitted >>source
 runs 0 first first
-git checkout -q source
-runs 0 first nightly-since "$released"
-git reset -q --soft "$released"
+tested="$(sha256sum <bin/program | cut -c 1-12), at commit $(git rev-parse --short=12 HEAD)"
+prints "^in all .* program $tested\$"
+runs 0 '' nightly-results
+prints "^first +passed with this program $tested, on $(date +%Y-)"
+prints '^second +passed with this program .*, but has failed before'
 next_commit
-runs 0 'first second' nightly-since "$released"
+runs 0 '' nightly-results
+prints "^first +passed with another program $tested"
+XDG_CACHE_HOME=$dir/machine runs 0 '' nightly-results
+prints '^first +not run$'
 
-# A pass at an older commit, as in a bisection, does not cancel a failure at a newer one.
+# A failure holds until the step passes again: also with a new program, and when its log has expired.
+FAIL=first runs 1 first first
+runs 1 '' nightly-results
+prints '^first +FAILED with this program'
+next_commit
+touch -d '32 days ago' "$XDG_CACHE_HOME"/cairn/results/first/*
+runs 1 '' nightly-results
+prints '^first +FAILED with another program'
+prints 'then run: .ci/run first$'
+runs 0 first first
+runs 0 '' nightly-results
+
+# A pass of an older program, as in a bisection, does not cancel the failure of this one.
 next_commit
 FAIL=first runs 1 first first
 git checkout -q HEAD^
 runs 0 first first
 git checkout -q -
+runs 1 '' nightly-results
+prints '^first +FAILED with this program'
 next_commit
-runs 0 first nightly-since "$released"
-next_commit
-runs 0 '' nightly-since "$released"
 
 # The search has new seeds, and keeps its findings and its time. It is a part of each night.
 runs 0 'first second' nightly
@@ -255,93 +261,6 @@ SEED=$seed runs 1 "seed $seed" finds
 SEED=7 runs 0 'seed 7' finds
 runs 2 '' search 1
 runs 2 '' search soon
-
-# A failure cancels a pass at the same commit.
-runs 0 first first
-FAIL=first runs 1 first first
-runs 0 first nightly-since "$released"
-
-# A pass on a merged branch does not count if that branch lacks the last release.
-git checkout -q -b side
-commit
-runs 0 'first second' first second
-git checkout -q -
-next_commit
-git merge -q --no-edit side
-runs 0 'first second' nightly-since HEAD^
-
-# Saved passes hold on another machine, under the same conditions as its own.
-on() { XDG_CACHE_HOME=$dir/machine-$1 "${@:2}"; }
-save() { runs 0 '' save-passes && commit; }
-passed_at=$(git rev-parse HEAD)
-save
-on a runs 0 '' nightly-since "$released"
-prints "^first .*passed at commit ${passed_at:0:12}"
-on b runs 0 '' save-passes
-git diff --quiet || fail "a machine without results has changed the saved passes"
-on b runs 0 'first second' nightly-since "$passed_at"
-echo more >>tests/second
-runs 2 '' save-passes
-git diff --quiet .ci || fail "a refusal has changed the saved passes"
-commit
-on c runs 0 second nightly-since "$released"
-
-# Of a saved pass and a pass of this machine, the newer one counts.
-commit
-on a runs 0 second second
-commit
-on c runs 0 first first
-first_at=$(git rev-parse HEAD)
-on a save
-next_commit
-on c runs 0 '' nightly-since "$released"
-prints "^first .*passed at commit ${first_at:0:12}"
-prints "^second .*passed at commit $(git rev-parse --short=12 "$first_at^")"
-
-# A failure cancels a saved pass, also if its commit is rewritten, or if the pass arrives later.
-commit
-FAIL=first on a runs 1 first first
-git commit -q --amend --allow-empty -m rewritten
-on a runs 0 first nightly-since "$released"
-git checkout -q "$passed_at"
-FAIL=first on d runs 1 first first
-git checkout -q -
-on d runs 0 first nightly-since "$released"
-
-# A saved failure cancels the passes of other machines, until one of them passes again.
-commit
-FAIL=first on c runs 1 first first
-on c save
-prints '^first needs a run'
-on a save
-FAIL=first on e runs 1 first nightly-since "$released"
-on d runs 0 first nightly-since "$released"
-on d runs 0 '' nightly-since "$released"
-on d save
-on c runs 0 '' nightly-since "$released"
-
-# A saved failure does not cancel the pass of its repair.
-next_commit
-FAIL=first on c runs 1 first first
-next_commit
-on d runs 0 first first
-on c save
-next_commit
-on d runs 0 '' nightly-since "$released"
-
-# A failure at a rewritten commit is saved, too.
-next_commit
-FAIL=first on c runs 1 first first
-git commit -q --amend --allow-empty -m rewritten
-on c save
-on d runs 0 first nightly-since "$released"
-
-# A failure at a rewritten commit cancels an older pass that arrives later.
-next_commit
-FAIL=first on c runs 1 first first
-git commit -q --amend --allow-empty -m rewritten
-on d save
-on c runs 0 first nightly-since "$released"
 
 # A step that is run by its name uses no cache. The lane "real" runs one package at a time.
 runs 0 '' settings

@@ -43,13 +43,9 @@ rm -rf "$work"
 git worktree add --quiet --force --detach "$work"
 cd "$work"
 
-check() {
-	.ci/run "$@" 8>&- || fail "the logs are in $work/bin/ci. Repair the cause, and release again"
-}
-
-# The new version changes the chart and the changelog, which would repeat each step that reads them.
-step "nightly steps since $last"
-check nightly-since "$(grep -F "{\"$last\", " $list | cut -d '"' -f 4)"
+# The new version changes the program, and then no result could name this one.
+step "last results of the nightly steps on this machine"
+.ci/run nightly-results 8>&- || fail "release again when no nightly step has a failure"
 
 set_version() {
 	sed -i "s/^const Version = .*/const Version = \"$1\"/" internal/base/buildinfo/buildinfo.go
@@ -63,7 +59,7 @@ git commit --quiet --all --message "release: $version"
 commit=$(git rev-parse HEAD)
 
 step "checks"
-check release
+.ci/run release 8>&- || fail "the logs are in $work/bin/ci. Repair the cause, and release again"
 
 step "packages"
 [ -z "$(git status --porcelain)" ] || fail "the checks have changed files: $(git status --short)"

@@ -7,7 +7,7 @@ trap 'rm -rf "$dir"' EXIT
 export TRACE=$dir/trace XDG_CACHE_HOME=$dir/cache
 export GIT_{AUTHOR,COMMITTER}_NAME=t GIT_{AUTHOR,COMMITTER}_EMAIL=t@localhost
 git init -q "$dir/repo"
-cp --parents .gitignore .ci/{runner,results,passes}.sh tools/release.sh deploy/helm/cairn/Chart.yaml \
+cp --parents .gitignore .ci/{runner,results}.sh tools/release.sh deploy/helm/cairn/Chart.yaml \
 	internal/base/buildinfo/buildinfo.go "$dir/repo"
 cd "$dir/repo"
 git commit -qm first --allow-empty
@@ -81,9 +81,17 @@ refused 'commit or remove'
 rm uncommitted
 
 logs=$dir/cache/cairn/release/bin/ci
-attempt chart chart
-test -s "$logs/chart.failed"
-attempt long 'chart short long'
+says() { expect "the number of lines \"$1\"" 1 "$(grep -cE "$1" "$dir/out")"; }
+
+# A release runs no nightly step, and refuses while the last result of one is a failure.
+attempt short 'short long'
+says '^chart +not run$'
+if FAIL=chart .ci/run chart >"$dir/out"; then expect "the status" 1 0; fi
+refused 'then run: .ci/run chart$'
+FAIL=none .ci/run chart >"$dir/out"
+rm "$dir"/cache/cairn/results/long/*.passed
+attempt long 'short long'
+says '^chart +passed with this program'
 test -s "$logs/long.failed"
 echo 'Another line.' >>CHANGELOG.md
 git commit -qam third

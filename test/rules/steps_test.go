@@ -106,3 +106,23 @@ func TestAReleaseChecksEachGuarantee(t *testing.T) {
 		assert.Empty(t, missing, "these tests are gone, or do not run in %s", cells[2])
 	}
 }
+
+func TestThePageSaysWhichStepsAReleaseHasPassed(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root, "docs/verification.md"))
+	require.NoError(t, err)
+	_, table, _ := strings.Cut(string(page), "\n## What a release has passed\n")
+	table, _, _ = strings.Cut(table, "\n## ")
+	rows := regexp.MustCompile(`(?m)^\|.*`).FindAllString(table, -1)
+	require.Greater(t, len(rows), 10)
+
+	steps := ciSteps(t)
+	stepName := regexp.MustCompile("`(.+?)`")
+	for _, row := range rows[2:] {
+		cells := strings.Split(row, "|")
+		for column, suites := range map[int][]string{2: {"change", "release"}, 3: {"nightly"}} {
+			for _, name := range stepName.FindAllStringSubmatch(cells[column], -1) {
+				assert.Contains(t, suites, steps[name[1]].suite, "the step %s", name[1])
+			}
+		}
+	}
+}
