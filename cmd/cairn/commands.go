@@ -36,7 +36,7 @@ type runner func(args []string) int
 
 func newCommandTree() *commandTree {
 	t := &commandTree{runners: map[*cobra.Command]runner{}, root: &cobra.Command{
-		Use: "cairn", Short: "A distributed key-value store for all clients of etcd",
+		Use: "cairn", Short: "A distributed key-value store with the APIs of etcd",
 		Long: helpText, SilenceUsage: true,
 		// Completion must pass over the flags of a command that follows them.
 		FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},

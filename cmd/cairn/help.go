@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-const helpText = `cairn is a distributed key-value store. Every client of etcd works with it.
+const helpText = `cairn is a distributed key-value store. It serves etcd's v3 and v2 APIs.
 
 Start a server
   cairn                  the only one, or a member of a cluster: 'cairn --help' lists the flags

@@ -49,9 +49,10 @@ func (a *app) snapshotKeep() *cobra.Command {
 		Use:   "keep <directory>",
 		Short: "Saves a snapshot in a directory, and deletes the oldest ones there",
 		Long: `Saves a snapshot as backup-TIME.db in a directory, checks it, and deletes the
-oldest backups there, but never the last one of a history. Without --every it
-does that once, for a timer of systemd or cron. It asks the first endpoint that
-answers.`,
+oldest backups there. If the cluster has gone back to older data or has begun
+empty, the command keeps the last backup from before that. Without --every, it
+saves one backup, for a timer of systemd or cron. It asks the first endpoint
+that answers.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return etcdctl.BadArgs("name one directory for the backups")
