@@ -1,7 +1,9 @@
 package client
 
 import (
+	"slices"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc/balancer"
 	"google.golang.org/grpc/codes"
@@ -38,6 +40,7 @@ func (balancing) Build(cc balancer.ClientConn, _ balancer.BuildOptions) balancer
 type place struct {
 	addr       string
 	serverName string
+	early      bool // see early.go
 }
 
 // conns has one connection for each endpoint. gRPC calls its methods one at a time.
@@ -47,14 +50,19 @@ type conns struct {
 	streams *callStreams // nil for an extra channel
 	all     map[place]*conn
 	order   []*conn // as the endpoints are configured
+	// fallback has an early connection for each of several endpoints, while none of order is ready.
+	fallback []*conn
 }
 
 // conn is the connection to one endpoint. gRPC opens it again when it breaks.
 type conn struct {
 	balancer.SubConn
-	server *server
-	ready  bool
-	err    error // why it cannot be opened, nil before the first attempt has failed
+	address resolver.Address
+	server  *server
+	delay   *time.Timer // begins the first attempt of a fallback
+	ready   bool
+	closed  bool
+	err     error // why it cannot be opened, nil before the first attempt has failed
 }
 
 func (b *conns) UpdateClientConnState(s balancer.ClientConnState) error {
@@ -63,11 +71,12 @@ func (b *conns) UpdateClientConnState(s balancer.ClientConnState) error {
 		return balancer.ErrBadResolverState
 	}
 	b.streams, _ = s.ResolverState.Attributes.Value(streamsKey{}).(*callStreams)
+	b.closeFallback()
 	old := b.all
 	b.all, b.order = map[place]*conn{}, nil
 	for _, ep := range s.ResolverState.Endpoints {
 		for _, addr := range ep.Addresses {
-			to := place{addr.Addr, addr.ServerName}
+			to := place{addr.Addr, addr.ServerName, isEarlyAddress(addr)}
 			if b.all[to] != nil {
 				continue
 			}
@@ -77,6 +86,7 @@ func (b *conns) UpdateClientConnState(s balancer.ClientConnState) error {
 				if c, err = b.open(addr); err != nil {
 					return err
 				}
+				c.Connect()
 			}
 			delete(old, to)
 			b.all[to] = c
@@ -84,26 +94,38 @@ func (b *conns) UpdateClientConnState(s balancer.ClientConnState) error {
 		}
 	}
 	for _, c := range old {
-		c.Shutdown()
+		c.close()
 	}
 	b.update()
 	return nil
 }
 
 func (b *conns) open(addr resolver.Address) (*conn, error) {
-	c := &conn{server: b.servers.get(addr.Addr)}
+	c := &conn{address: addr, server: b.servers.get(addr.Addr)}
 	var err error
 	//lint:ignore SA1019 only more than one address is deprecated
 	c.SubConn, err = b.cc.NewSubConn([]resolver.Address{addr}, balancer.NewSubConnOptions{
 		StateListener: func(s balancer.SubConnState) { b.changed(c, s) },
 	})
-	if err == nil {
-		c.Connect()
-	}
 	return c, err
 }
 
+// close lets the calls of the connection finish.
+func (c *conn) close() {
+	c.closed = true
+	if c.delay != nil {
+		c.delay.Stop()
+	}
+	if c.ready {
+		c.server.calls.Load().retire() // it would keep the connection open
+	}
+	c.Shutdown()
+}
+
 func (b *conns) changed(c *conn, s balancer.SubConnState) {
+	if c.closed {
+		return
+	}
 	c.ready = s.ConnectivityState == connectivity.Ready
 	switch s.ConnectivityState {
 	case connectivity.Idle:
@@ -119,8 +141,40 @@ func (b *conns) changed(c *conn, s balancer.SubConnState) {
 	b.update()
 }
 
+// openFallback prepares the early connections. They give the ordinary ones a head start, because a
+// member that starts may be nearer than those that serve.
+func (b *conns) openFallback() {
+	if b.fallback != nil {
+		return
+	}
+	for _, ordinary := range b.order {
+		if isEarlyAddress(ordinary.address) {
+			return // it is the only endpoint
+		}
+		c, err := b.open(earlyAddress(ordinary.address))
+		if err != nil {
+			return // the channel is closing
+		}
+		c.delay = time.AfterFunc(earlyAfter, c.Connect)
+		b.fallback = append(b.fallback, c)
+	}
+}
+
+func (b *conns) closeFallback() {
+	for _, c := range b.fallback {
+		c.close()
+	}
+	b.fallback = nil
+}
+
 // update tells gRPC which connections there are now. Calls that wait look again.
 func (b *conns) update() {
+	if slices.ContainsFunc(b.order, func(c *conn) bool { return c.ready }) {
+		b.closeFallback()
+	} else {
+		b.openFallback()
+	}
+
 	p := &picker{servers: b.servers}
 	var errs []error
 	for _, c := range b.order {
@@ -128,6 +182,11 @@ func (b *conns) update() {
 			p.ready = append(p.ready, c)
 		} else if c.err != nil {
 			errs = append(errs, c.err)
+		}
+	}
+	for _, c := range b.fallback {
+		if c.ready {
+			p.ready = append(p.ready, c)
 		}
 	}
 	state := connectivity.Connecting
@@ -148,8 +207,9 @@ func (b *conns) UpdateSubConnState(balancer.SubConn, balancer.SubConnState) {}
 func (b *conns) ExitIdle()                                                  {}
 
 func (b *conns) Close() {
+	b.closeFallback()
 	for _, c := range b.all {
-		c.Shutdown()
+		c.close()
 	}
 }
 

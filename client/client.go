@@ -216,6 +216,9 @@ func (c *Client) addresses(eps []endpoint) resolver.State {
 	s := resolver.State{Attributes: attributes.New(serversKey{}, c.servers)}
 	for _, ep := range eps {
 		a := resolver.Address{Addr: ep.dial, ServerName: ep.serverName}
+		if len(eps) == 1 {
+			a = earlyAddress(a)
+		}
 		s.Endpoints = append(s.Endpoints, resolver.Endpoint{Addresses: []resolver.Address{a}})
 	}
 	return s

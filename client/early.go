@@ -4,16 +4,38 @@ import (
 	"bytes"
 	"context"
 	"net"
+	"time"
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/resolver"
 
 	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
-// earlyCredentials makes connections that a starting member accepts. This client repeats elsewhere
-// what such a member refuses, and its users need the member's status and its reason. gRPC has no
-// option for a setting of HTTP/2, and only the credentials see the connection above TLS.
+// A member that cannot serve yet finishes no handshake, so calls go to the others. An early
+// connection skips that wait. It gets the member's status, its old data, and the reason why it
+// refuses all else. The client uses one only as its last resort: if it has a single endpoint, or if
+// no endpoint has finished a handshake for earlyAfter.
+const earlyAfter = time.Second
+
+// earlyKey is the attribute of an address whose connection is early.
+type earlyKey struct{}
+
+func earlyAddress(a resolver.Address) resolver.Address {
+	a.Attributes = a.Attributes.WithValue(earlyKey{}, true)
+	return a
+}
+
+func isEarlyAddress(a resolver.Address) bool { return a.Attributes.Value(earlyKey{}) != nil }
+
+// isEarly reports whether the context of a dial or a handshake is that of an early connection.
+func isEarly(ctx context.Context) bool {
+	return credentials.ClientHandshakeInfoFromContext(ctx).Attributes.Value(earlyKey{}) != nil
+}
+
+// earlyCredentials marks early connections. gRPC has no option for a setting of HTTP/2, and only
+// the credentials see the connection above TLS.
 type earlyCredentials struct {
 	credentials.TransportCredentials
 }
@@ -22,8 +44,8 @@ func (c earlyCredentials) ClientHandshake(
 	ctx context.Context, authority string, socket net.Conn,
 ) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := c.TransportCredentials.ClientHandshake(ctx, authority, socket)
-	if err != nil {
-		return nil, nil, err
+	if err != nil || !isEarly(ctx) {
+		return conn, info, err
 	}
 	return &earlyConn{Conn: conn}, info, nil
 }

@@ -47,6 +47,7 @@ type onlyTo struct{}
 type server struct {
 	addr    string
 	conn    net.Conn  // the newest connection
+	early   net.Conn  // the newest early one, which may still carry streams
 	streams int       // open streams
 	heard   time.Time // of the last answer
 	quiet   time.Time // since when unary calls have got no answer, zero if the last one got one
@@ -112,7 +113,11 @@ func (s *servers) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err == nil {
 		sv := s.get(addr)
 		s.mu.Lock()
-		sv.conn = conn
+		if isEarly(ctx) {
+			sv.early = conn
+		} else {
+			sv.conn = conn
+		}
 		s.mu.Unlock()
 	}
 	return conn, err
@@ -351,8 +356,10 @@ func (s *servers) leaveOut(sv *server, err error, now time.Time) {
 	sv.refused, sv.quiet = false, time.Time{}
 	s.c.logger().Warn("an endpoint does not answer, so calls go to others", "endpoint", sv.addr,
 		"error", err)
-	if sv.conn != nil {
-		_ = sv.conn.Close() // gRPC connects again
+	for _, conn := range []net.Conn{sv.conn, sv.early} {
+		if conn != nil {
+			_ = conn.Close() // gRPC connects again
+		}
 	}
 }
 

@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"slices"
 
 	"google.golang.org/grpc/credentials"
 
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
 // currentTLS reads a CA file again for each connection, so that a new CA needs no restart.
@@ -19,7 +21,16 @@ type currentTLS struct {
 func (c currentTLS) ClientHandshake(
 	ctx context.Context, authority string, conn net.Conn,
 ) (net.Conn, credentials.AuthInfo, error) {
-	return credentials.NewTLS(tlsfiles.Current(c.config)).ClientHandshake(ctx, authority, conn)
+	config := tlsfiles.Current(c.config)
+	if isEarly(ctx) {
+		config = config.Clone()
+		config.NextProtos = slices.Clone(config.NextProtos)
+		if !slices.Contains(config.NextProtos, "h2") {
+			config.NextProtos = append(config.NextProtos, "h2")
+		}
+		config.NextProtos = append(config.NextProtos, refusal.EarlyProtocol)
+	}
+	return credentials.NewTLS(config).ClientHandshake(ctx, authority, conn)
 }
 
 func (c currentTLS) Clone() credentials.TransportCredentials { return c }
