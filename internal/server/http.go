@@ -42,6 +42,7 @@ func (s *Server) web() (*web, error) {
 		Pprof:    s.cfg.EnablePprof || debug,
 		Traces:   debug,
 		Health:   s.host,
+		Obstacle: s.rpc.Obstacle,
 		Logger:   s.log,
 	})
 	w := &web{}

@@ -75,9 +75,6 @@ func (s *Server) open(ctx context.Context, joined *bootstrap.Cluster) error {
 		s.samples, s.owners = &access.Samples{}, &access.Owners{}
 	}
 	s.rpc = s.newRPC()
-	if s.life.Gates.Ahead(survey.GateUsers) {
-		s.rpc.ExpectUsers()
-	}
 	s.rpc.RegisterHealer(s)
 	s.inspect = s.newInspect()
 	s.rpc.Register(&inspectpb.Inspect_ServiceDesc, s.inspect)
@@ -324,6 +321,7 @@ func (s *Server) newRPC() *v3.Server {
 		Memory:           memory.Limit(cfg.Memory()),
 		Pools:            s.pools,
 		Waiting:          s.life.Gates.Reason,
+		ExpectsUsers:     s.life.Gates.Ahead(survey.GateUsers),
 		Health:           s.host,
 		SlowRequest:      cfg.WarningUnaryRequestDuration,
 		Users:            s.users,

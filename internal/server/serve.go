@@ -40,11 +40,12 @@ type rpcServer interface {
 
 // serving has the servers of all client listeners of a member or a proxy.
 type serving struct {
-	rpc       rpcServer
-	ready     <-chan struct{} // see listener.Protocols.Ready
-	log       *slog.Logger
-	listeners clientListeners
-	http      *listener.HTTPServer
+	rpc        rpcServer
+	ready      <-chan struct{} // see listener.Protocols.Ready
+	drawsCalls <-chan struct{} // see listener.Protocols.DrawsCalls
+	log        *slog.Logger
+	listeners  clientListeners
+	http       *listener.HTTPServer
 	// elsewhere answers HTTP requests to addresses that serve only gRPC. It names the address for
 	// HTTP. It is nil if HTTP has no separate addresses.
 	elsewhere *listener.HTTPServer
@@ -66,7 +67,8 @@ func (s *Server) serve(ls clientListeners) error {
 		return err
 	}
 	s.serving = &serving{rpc: s.rpc, ready: s.life.Gates.WaitIsOver(), log: s.log, listeners: ls,
-		endWaits: func() { s.host.Paths().Reset(s.host.Tree().Index) }}
+		drawsCalls: s.rpc.DrawsCalls(),
+		endWaits:   func() { s.host.Paths().Reset(s.host.Tree().Index) }}
 	s.serving.start(w)
 	return nil
 }
@@ -101,7 +103,7 @@ func (sv *serving) serveClients(
 	l *listener.Listener, pages *listener.HTTPServer, keys http.Handler, traffic string,
 ) {
 	p := l.Protocols()
-	p.Pages, p.Ready = pages, sv.ready
+	p.Pages, p.Ready, p.DrawsCalls = pages, sv.ready, sv.drawsCalls
 	p.OnlyHTTP = traffic == "http"
 	if keys != nil {
 		plain := http1.New(http1.Config{

@@ -64,6 +64,11 @@ func (p *Pages) unhealthyReason(ctx context.Context, excluded []string, serializ
 	if !serializable && p.Failed() == nil && p.Leader() == 0 {
 		return "RAFT NO LEADER"
 	}
+	if !serializable && p.cfg.Obstacle != nil {
+		if obstacle := p.cfg.Obstacle(); obstacle != "" {
+			return obstacle // a load balancer must not send calls yet
+		}
+	}
 	if err := p.readOne(ctx, serializable); err != nil {
 		return "RANGE ERROR:" + err.Error()
 	}

@@ -47,6 +47,8 @@ type Config struct {
 	Traces   bool // serve /debug/requests and /debug/events
 	Logger   *slog.Logger
 	Health   Health // may be nil
+	// Obstacle returns why the member draws no calls yet, or "". It may be nil.
+	Obstacle func() string
 }
 
 // Health tells what the member knows of itself without a read.

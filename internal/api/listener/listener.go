@@ -61,7 +61,8 @@ type Listener struct {
 	tls    *tls.Config // nil if connections are never secured
 	places *Places     // nil for any number of connections
 
-	logs *logs
+	drawsCalls <-chan struct{} // see Protocols.DrawsCalls
+	logs       *logs
 
 	mu      sync.Mutex
 	pending map[*Conn]struct{} // connections that are not secured yet
@@ -109,7 +110,7 @@ func Listen(urls []url.URL, o Options) ([]*Listener, error) {
 		}
 		if serverurl.IsSecure(u) {
 			l.secure = true
-			l.tls = noteProtocols(o.TLS)
+			l.tls = l.readHellos(o.TLS)
 		} else {
 			l.plain = true
 		}

@@ -2,33 +2,12 @@ package listener
 
 import (
 	"context"
-	"crypto/tls"
 	"net/http"
 	"runtime/debug"
-	"slices"
 )
 
 // linkKey is the key of Conn.bodies in the context of a request over HTTP/2.
 type linkKey struct{}
-
-// noteProtocols returns a configuration that notes which clients offer HTTP/1.1.
-func noteProtocols(cfg *tls.Config) *tls.Config {
-	if cfg == nil {
-		return nil
-	}
-	next := cfg.GetConfigForClient
-	cfg = cfg.Clone()
-	cfg.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if a, ok := hello.Conn.RemoteAddr().(*Address); ok {
-			a.conn.mixed = slices.Contains(hello.SupportedProtos, "http/1.1")
-		}
-		if next == nil {
-			return nil, nil
-		}
-		return next(hello)
-	}
-	return cfg
-}
 
 // Page returns the handler for an HTTP/2 stream that is no call of gRPC, or nil if there is none.
 // The server of package rpc calls it. The handler panics only with http.ErrAbortHandler.

@@ -23,6 +23,8 @@ type Protocols struct {
 	// Ready delays gRPC connections until it is closed, so that no client notices a quick start.
 	// It may be nil.
 	Ready <-chan struct{}
+	// DrawsCalls delays the TLS handshakes of gRPC clients until it is closed. It may be nil.
+	DrawsCalls <-chan struct{}
 	// Pages, if it is set, answers the HTTP/2 streams that are not gRPC.
 	Pages *HTTPServer
 	// OnlyHTTP refuses gRPC.
@@ -55,6 +57,9 @@ func (p *Protocols) AddHTTP(c *Conn) { p.http.add(c) }
 func (p *Protocols) Run() error {
 	defer p.grpc.Close()
 	defer p.http.Close()
+	if !p.OnlyHTTP {
+		p.listener.drawsCalls = p.DrawsCalls
+	}
 	return p.listener.accept(p.route)
 }
 

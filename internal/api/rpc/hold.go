@@ -21,3 +21,10 @@ func (s *Server) Release() {
 		c.unlessEnded(func() { c.held = false })
 	}
 }
+
+// IsEarly reports whether the client of this call has sent refusal.EarlySetting.
+func (c *Call) IsEarly() bool {
+	c.conn.mu.Lock()
+	defer c.conn.mu.Unlock()
+	return c.conn.early
+}

@@ -30,6 +30,7 @@ type output struct {
 	turns        streamList // streams with waiting messages and an open window
 
 	held    bool // see Server.Hold
+	early   bool // the client has asked not to be held
 	writing bool // a goroutine writes, and goes on until nothing is left
 }
 

@@ -80,20 +80,14 @@ func (g *interceptor) takeMemory(ctx context.Context, method string, req any) (r
 
 // admit checks whether this member serves the method now.
 func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics) error {
-	err := g.checkMethodServed(m.row)
+	if !m.row.Known() {
+		return status.Error(codes.Unimplemented, "cairn: the table of methods lacks this method")
+	}
+	err := g.admitTraffic(ctx, m.row)
 	if err != nil {
-		// Clients have the endpoint of a member that is being replaced. After the error of a
-		// learner, etcd's client retries a call at another member, but gives up a stream for good.
-		// With a password, each stream begins with a login.
-		me, _ := g.View().Cluster.Member(g.MemberID())
-		switch joins := me.AutoPromote || me.SpareOf > 0; {
-		case joins && !m.unary:
-			return notReady("it is a learner until it has all data")
-		case joins && method == pb.Auth_Authenticate_FullMethodName && retries(ctx):
-			return wire.ErrNoConnection
-		}
 		return err
 	}
+
 	v, verdict := g.View(), g.cfg.Health.Verdict()
 	corrupt := v.Corrupt(g.MemberID()) || verdict.Quarantined || verdict.Unconfirmed
 	if corrupt && !m.row.ServedBy.Has(methods.Corrupt) {
@@ -109,74 +103,6 @@ func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics
 	g.cfg.Metrics.client(m.unary, version).Inc()
 	if needsLeader(ctx) && g.lacksLeader(ctx, method) {
 		return wire.ErrNoLeader
-	}
-	return nil
-}
-
-// checkMethodServed applies checkServing to the method, or the part of it that the method needs.
-func (g *interceptor) checkMethodServed(m methods.Method) error {
-	if !m.Known() {
-		return status.Error(codes.Unimplemented, "cairn: the table of methods lacks this method")
-	}
-
-	unprotected := m.Permission == access.Keys && g.expectsUsers && !g.View().Auth.Enabled
-	if unprotected || !m.ServedBy.Has(methods.Starting) {
-		err := g.checkReady()
-		if err != nil {
-			return err
-		}
-	}
-	if m.ServedBy.Has(methods.Learner) {
-		return nil
-	}
-	return g.checkLearner()
-}
-
-// ExpectUsers says that the member turns authentication on before it is ready. Until then, it also
-// refuses serializable reads, which otherwise need no quorum. Call it before Serve.
-func (s *Server) ExpectUsers() { s.interceptor.expectsUsers = true }
-
-// checkServing returns an error if this member is not ready to serve, or is a learner.
-func (s *service) checkServing() error {
-	if err := s.checkReady(); err != nil {
-		return err
-	}
-	return s.checkLearner()
-}
-
-func (s *service) checkReady() error {
-	if s.cfg.Waiting == nil {
-		return nil
-	}
-	if why := s.cfg.Waiting(); why != "" {
-		return notReady(why)
-	}
-	return nil
-}
-
-// outwaitsStart keeps a call that a starting member has refused, as etcd would, and reports whether
-// the member serves now. Only a client that does not wait for the handshake makes such a call. One
-// that retries gets the error at once, and so does a proxy, which may have other members.
-func (g *interceptor) outwaitsStart(ctx context.Context, err error) bool {
-	_, refused := err.(notReady)
-	if !refused || g.cfg.Waiting == nil || retries(ctx) || viaHTTPProxy(ctx) {
-		return false
-	}
-
-	err = g.runEndable(ctx, false, func(ctx context.Context) error {
-		select {
-		case <-g.started:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	})
-	return err == nil
-}
-
-func (s *service) checkLearner() error {
-	if me, ok := s.View().Cluster.Member(s.MemberID()); ok && me.IsLearner {
-		return wire.ErrNotSupportedForLearner
 	}
 	return nil
 }

@@ -36,11 +36,9 @@ type interceptor struct {
 	reconnected refusedCalls  // see askToReconnect
 	tokens      refusedCalls  // see hasNewToken
 	keptAway    refusedCalls  // hosts; see keepAway
-	started     chan struct{} // closed by Server.SetReady
+	drawsCalls  chan struct{} // see Server.DrawsCalls
 	movable     *movableStreams
-	// expectsUsers is set by Server.ExpectUsers.
-	expectsUsers bool
-	slow         slowCalls
+	slow        slowCalls
 }
 
 // unaryLater is unary, but it may return an rpc.Later.
@@ -101,9 +99,6 @@ func (g *interceptor) begin(ctx context.Context, req any, info *grpc.UnaryServer
 		ctx = access.NewCall(ctx)
 	}
 	resp, err := g.handleOrRedirect(ctx, &call, handler)
-	if g.outwaitsStart(ctx, err) {
-		resp, err = g.handleOrRedirect(ctx, &call, handler)
-	}
 	err = g.leadPastLearner(ctx, info.FullMethod, err)
 	if w, ok := resp.(*pendingWrite); ok {
 		w.call = call
@@ -181,9 +176,6 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 	}
 	err := g.redirectStream(call, info.FullMethod)
 	if err == nil {
-		err = g.admit(call, info.FullMethod, m)
-	}
-	if g.outwaitsStart(call, err) {
 		err = g.admit(call, info.FullMethod, m)
 	}
 	err = g.leadPastLearner(call, info.FullMethod, err)

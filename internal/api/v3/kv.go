@@ -30,7 +30,7 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	}
 	s.notes(ctx, pb.KV_Range_FullMethodName).noteRange(&q)
 	if !q.Serializable {
-		if err := s.checkServing(); err != nil {
+		if err := s.checkServing(ctx); err != nil {
 			return nil, err
 		}
 	}

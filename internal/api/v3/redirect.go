@@ -203,7 +203,6 @@ func (g *interceptor) tryWhileSick(ctx context.Context, c *unaryCall, handler gr
 	if !h.Redirects() {
 		return g.handle(ctx, c, handler)
 	}
-	method := c.info.FullMethod
 	switch {
 	case c.m.row.Redirect == methods.Upfront,
 		needsLeader(c.ctx) && g.Leader() == 0,
@@ -212,10 +211,6 @@ func (g *interceptor) tryWhileSick(ctx context.Context, c *unaryCall, handler gr
 		return nil, wire.Redirect(h.Cause.Text())
 	}
 	resp, err := g.handle(ctx, c, handler)
-	// Clients retry a range also after Unavailable.
-	if waiting, ok := err.(notReady); ok && method != pb.KV_Range_FullMethodName {
-		return nil, wire.Redirect(string(waiting))
-	}
 	// This member may have missed a login or a grant.
 	if err == wire.ErrInvalidAuthToken || err == wire.ErrPermissionDenied {
 		return nil, wire.Redirect(h.Cause.Text())
@@ -283,13 +278,4 @@ func await(ctx context.Context, changed <-chan struct{}, limit time.Duration) bo
 	case <-time.After(limit):
 	}
 	return false
-}
-
-// notReady is the error of a member that has just started. It has what the member waits for.
-type notReady string
-
-func (e notReady) Error() string { return e.GRPCStatus().Err().Error() }
-
-func (e notReady) GRPCStatus() *status.Status {
-	return status.New(codes.Unavailable, wire.StartingPrefix+string(e))
 }

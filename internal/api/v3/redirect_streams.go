@@ -303,7 +303,7 @@ func (s *Server) publishHealth() {
 	defer s.publishing.Unlock()
 	v := s.interceptor.cfg.Health.Verdict()
 	state := grpc_health_v1.HealthCheckResponse_SERVING
-	if v.Stage != wire.StageWell || s.interceptor.checkReady() != nil {
+	if v.Stage != wire.StageWell || s.Obstacle() != "" {
 		state = grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	}
 	s.health.SetServingStatus("", state)

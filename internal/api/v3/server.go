@@ -37,7 +37,9 @@ type Config struct {
 	Pools           *memory.Pools // nil stands for new ones from Memory
 	// Waiting returns what the member waits for before it can serve, and "" if it serves. nil
 	// stands for a member that serves.
-	Waiting          func() string
+	Waiting func() string
+	// ExpectsUsers is set if the member turns authentication on before Waiting returns "".
+	ExpectsUsers     bool
 	Health           Health
 	ProgressInterval time.Duration
 	ElectionTimeout  time.Duration
@@ -86,7 +88,7 @@ type Server struct {
 	health      *health.Server
 	interceptor *interceptor
 	publishing  sync.Mutex     // see publishHealth
-	following   sync.WaitGroup // followHealth and followLeader
+	following   sync.WaitGroup // followHealth, followLeader and followTraffic
 	quit        chan struct{}  // ends them
 }
 
@@ -116,7 +118,7 @@ func New(b Backend, cfg Config) *Server {
 		reconnected: refusedCalls{forget: forgetReconnects},
 		tokens:      refusedCalls{forget: forgetReconnects},
 		keptAway:    refusedCalls{forget: stayAway},
-		started:     make(chan struct{}),
+		drawsCalls:  make(chan struct{}),
 		listings:    make(chan struct{}, cfg.Memory.Listings())}
 	s.Server = newTransport(&cfg, s.interceptor)
 	if cfg.Waiting != nil {
@@ -163,14 +165,6 @@ func (s *Server) Owners() *access.Owners { return s.interceptor.cfg.Owners }
 // added.
 func (s *Server) Allow(ctx context.Context, count func(*access.Cost)) error {
 	return s.interceptor.charge(ctx, count)
-}
-
-// SetReady lets the connections and calls go on that wait for the start, and reports the member as
-// serving to clients that watch its health. Call it once.
-func (s *Server) SetReady() {
-	s.publishHealth()
-	close(s.interceptor.started)
-	s.Release()
 }
 
 // EndStreams ends the calls that have no limit in time: watches, keep-alives, and calls that wait

@@ -76,14 +76,15 @@ const (
 	Moves                       // it is a stream that its client can resume elsewhere
 )
 
-// States is a set of states of a member. A member in several states needs all of them in the set.
+// States is a set of the states in which a member serves a method.
 type States uint8
 
 // The states.
 const (
 	Voter States = 1 << iota
 	Learner
-	Starting // it has not passed its gates
+	Starting // it draws no calls yet: see package traffic
+	OldData  // it is Starting and has data, and the caller has no other member
 	Corrupt
 
 	anyVoter  = Voter | Corrupt

@@ -5,7 +5,7 @@ package methods
 var services = map[string][]Method{
 	"etcdserverpb.KV": {
 		// The handler refuses a linearizable read where a put would be refused.
-		{"Range", Keys, Reads, LogRead, Unary, Read, OneStep, Voter | Learner | Starting},
+		{"Range", Keys, Reads, LogRead, Unary, Read, OneStep, Voter | Learner | OldData},
 		{"RangeStream", Keys, Reads, LogRead, Parts, ReadOnce, Stays, Voter},
 		{"Put", Keys, Writes, LogWrite, Unary, Change, OneStep, Voter},
 		{"DeleteRange", Keys, Writes, LogWrite, Unary, Change, OneStep, Voter},
