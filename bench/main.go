@@ -41,7 +41,7 @@ func run() error {
 	file := flag.String("json", "", "also write every sample to this file")
 	show := flag.String("show", "", "print the table of a file that -json wrote, and measure nothing")
 	publishes := flag.Bool("publish", false,
-		"measure the rows of docs/performance.md, keep them in run.json, and write the pages")
+		"measure the rows of results.md, keep them in run.json, and write the pages")
 	render := flag.Bool("render", false, "write the pages from run.json, and measure nothing")
 	profiles := flag.String("profiles", "", "folder for a CPU profile of each server at each work; the figures are worse for it")
 	against := flag.String("against", "", "measure against this cairn, such as an earlier build, in the place of etcd")

@@ -36,19 +36,38 @@ func (r diskRow) Pair(m report.Metric) string {
 	return r.Cairn.Text(m) + " / " + r.Other.Text(m)
 }
 
-// Result returns the figure that a row is about, if that is not its latency.
-func (r diskRow) Result() string {
+// subject returns the metric that a row is about, if that is not its latency.
+func (r diskRow) subject() report.Metric {
 	for _, t := range r.Targets {
 		if t.Metric == report.Throughput || t.Metric == report.DiskWrites {
-			return r.Pair(t.Metric)
+			return t.Metric
 		}
 	}
-	return r.Pair(report.Time)
+	return report.Time
+}
+
+// Result returns the figures of the row's subject.
+func (r diskRow) Result() string { return r.Pair(r.subject()) }
+
+// Problems says why a server has not completed the work, or returns "".
+func (r diskRow) Problems() string {
+	var all []string
+	for _, result := range []report.DiskResult{r.Cairn, r.Other} {
+		if result.Problem != "" {
+			firstLine, _, _ := strings.Cut(result.Problem, "\n")
+			all = append(all, result.Program+": "+strings.ReplaceAll(firstLine, "|", `\|`))
+		}
+	}
+	return strings.Join(all, "; ")
 }
 
 // Verdicts lists the targets with their results, and unfinished work. All loads have the target
 // that no call fails, so it stands there only if it is missed.
 func (r diskRow) Verdicts() string {
+	if r.Cairn.Problem != "" { // the figures of unfinished work may lie within their targets
+		return "**missed**: " + r.Problems()
+	}
+
 	var all []string
 	for _, t := range r.Targets {
 		verdict := r.Judge(t)
@@ -67,11 +86,8 @@ func (r diskRow) Verdicts() string {
 			all = append(all, text)
 		}
 	}
-	for _, result := range []report.DiskResult{r.Cairn, r.Other} {
-		if result.Problem != "" {
-			firstLine, _, _ := strings.Cut(result.Problem, "\n")
-			all = append(all, result.Program+": "+strings.ReplaceAll(firstLine, "|", `\|`))
-		}
+	if r.Other.Problem != "" {
+		all = append(all, r.Problems())
 	}
 	return strings.Join(all, "; ")
 }

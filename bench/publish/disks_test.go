@@ -31,7 +31,7 @@ func TestDisksShowOnlyWhatWasMeasured(t *testing.T) {
 		"| p99 <= 1x: met (0.50) |":                                won,
 		"| 2.00 s / - |  |  | p99 <= 1x: not compared |":           alone,
 		"quiet, beside cairn 0 |":                                  old,
-		"missed (0.50)**; cairn 1: no end |":                       unfinished,
+		"| **missed**: cairn 1: no end |":                          unfinished,
 	} {
 		require.Contains(t, text("disks", row), want)
 	}

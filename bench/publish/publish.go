@@ -1,4 +1,5 @@
-// Package publish writes docs/performance.md, and the figures of the READMEs, from one kept run.
+// Package publish writes three things from the kept runs: all figures in bench/results.md, their
+// summary in docs/performance.md, and the figures of the READMEs.
 package publish
 
 import (
@@ -20,12 +21,11 @@ const RunFile = "bench/run.json"
 
 const (
 	page      = "docs/performance.md"
+	allRows   = "bench/results.md"
 	sickFile  = "bench/sick.json"  // the kept run of bench/sick
 	listsFile = "bench/lists.json" // the kept run of bench/lists
 	// The figures of a README stand between these lines.
 	begin, end = "<!-- bench -->\n", "<!-- /bench -->\n"
-	// clearGain divides the two tables of the page.
-	clearGain = 1.5
 )
 
 //go:embed *.tmpl
@@ -67,10 +67,13 @@ func render(root string, run *report.Report) (map[string]string, error) {
 		readJSON(root, listsFile, &v.Lists), readJSON(root, disksFile, &v.Disks)); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{page, "README.md", "README.zh-CN.md"} {
+	v.Summary = v.summarize()
+
+	for _, name := range []string{page, allRows, "README.md", "README.zh-CN.md"} {
 		var b strings.Builder
 		err := templates.ExecuteTemplate(&b, name, v)
-		if pages[name] = b.String(); err == nil && name != page {
+		pages[name] = b.String()
+		if err == nil && strings.HasPrefix(name, "README") {
 			pages[name], err = withFigures(filepath.Join(root, name), b.String())
 		}
 		if err != nil {
@@ -119,27 +122,24 @@ type view struct {
 	Real      []line
 	Lists     []report.ListsRow
 	Disks     diskRows
+	Summary   summary
 
 	CompactionReads []line
 
 	Puts       *report.Figure
 	Gets       *report.Figure
 	Killed     *report.Figure
+	Silent     *report.Figure
 	Defragment *report.Figure
 	IdleMemory *report.Figure
 	DataMemory *report.Figure
-}
-
-type line struct {
-	Label string
-	*report.Figure
 }
 
 // viewOf sorts the figures by their results, so that no run can hide a loss among the gains.
 func viewOf(run *report.Report) view {
 	first := func(r row) *report.Figure { return r.figure(run, r.metrics[0]) }
 	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), Gets: first(gets),
-		Killed: first(killed), Defragment: first(defragment),
+		Killed: first(killed), Silent: first(silent), Defragment: first(defragment),
 		IdleMemory: idle.figure(run, report.Memory)}
 	v.DataMemory = first(loaded)
 	v.Rivals = []rivalTable{rivalTableOf(run, report.ZooKeeper), rivalTableOf(run, report.Consul)}
@@ -161,13 +161,12 @@ func viewOf(run *report.Report) view {
 			v.Failed = append(v.Failed,
 				fmt.Sprintf("%s (etcd %g, cairn %g)", r.label, f.Etcd.Max(), f.Cairn.Max()))
 		}
-		for _, m := range r.metrics {
-			switch f := r.figure(run, m); {
-			case f == nil:
-			case f.Gain() >= clearGain && !f.Overlaps():
-				v.Ahead = append(v.Ahead, line{r.label, f})
-			default:
-				v.Others = append(v.Others, line{r.label, f})
+		for _, f := range r.figures(run, r.metrics...) {
+			l := line{r.label, f}
+			if l.IsAhead() {
+				v.Ahead = append(v.Ahead, l)
+			} else {
+				v.Others = append(v.Others, l)
 			}
 		}
 	}

@@ -46,11 +46,11 @@ func TestPagesOfACompleteRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if strings.Contains(pages[page], "This run lacks") {
-		t.Errorf("rows are missing:\n%s", pages[page])
+	if strings.Contains(pages[allRows], "This run lacks") {
+		t.Errorf("rows are missing:\n%s", pages[allRows])
 	}
-	if n := strings.Count(pages[page], "| 123,456/s / 123,456/s |"); n != len(noisyRows) {
-		t.Errorf("%d rows show a noisy client:\n%s", n, pages[page])
+	if n := strings.Count(pages[allRows], "| 123,456/s / 123,456/s |"); n != len(noisyRows) {
+		t.Errorf("%d rows show a noisy client:\n%s", n, pages[allRows])
 	}
 	for _, name := range []string{"README.md", "README.zh-CN.md"} {
 		if n := strings.Count(pages[name], "| 123,456/s | 123,456/s |"); n != 2 {
@@ -84,11 +84,11 @@ func TestThePageHasOnlyCairnsReadsOfACompaction(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = "\n  - compaction after 5500 changes, 200,000 keys of 2 KB: 45.0 MB\n"
-	if !strings.Contains(pages[page], want) {
-		t.Errorf("no %q in:\n%s", want, pages[page])
+	if !strings.Contains(pages[allRows], want) {
+		t.Errorf("no %q in:\n%s", want, pages[allRows])
 	}
-	if strings.Contains(pages[page], "7.7 MB") {
-		t.Errorf("the page has the bytes of etcd:\n%s", pages[page])
+	if strings.Contains(pages[allRows], "7.7 MB") {
+		t.Errorf("the page has the bytes of etcd:\n%s", pages[allRows])
 	}
 }
 
@@ -102,13 +102,13 @@ func TestOnlyClearGainsCountAsAhead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rest, found := pages[page], false
+	rest, found := pages[allRows], false
 	for _, next := range []string{"| 100/s | 300/s | 3.0 |", "## Where cairn gains little",
 		"| 1.00 s | 2.00 s | 0.50, **cairn loses** |", "| 2.5, ranges overlap |",
 		"(etcd 0, cairn 4)",
 		"lacks these rows:\n\n- put, 1 client\n"} {
 		if _, rest, found = strings.Cut(rest, next); !found {
-			t.Fatalf("%q is not at its place in:\n%s", next, pages[page])
+			t.Fatalf("%q is not at its place in:\n%s", next, pages[allRows])
 		}
 	}
 }

@@ -14,7 +14,7 @@ func (v view) Losses(separator string, triples ...string) string {
 	for triple := range slices.Chunk(triples, 3) {
 		if slices.ContainsFunc(v.Others, func(l line) bool {
 			return strings.Contains(l.Label, triple[0]) && l.Metric == report.Metric(triple[1]) &&
-				l.Gain() < 1 && !l.Overlaps()
+				l.IsLoss()
 		}) {
 			phrases = append(phrases, triple[2])
 		}

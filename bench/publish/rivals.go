@@ -6,13 +6,15 @@ import (
 	"github.com/cairn-kv/cairn/bench/report"
 )
 
+var rivalPuts = show("rivals: put, 50 c", "put, 50 clients", report.Throughput)
+
 var rivalRows = []row{
-	show("rivals: put, 50 c", "put, 50 clients", report.Throughput),
+	rivalPuts,
 	show("rivals: put, 1 c", "put, 1 client", report.Throughput),
 	show("rivals: consistent get, 50 c", "consistent get, 50 clients", report.Throughput),
 	show("rivals: a change reaches 1000 ", "a new value reaches 1000 watchers", report.P50),
 	show("rivals: .* killed", "no writes after the leader's process dies", report.Time),
-	show("rivals: .* silent", "no writes after the leader goes silent", report.Time),
+	show("rivals: .* silent", "no writes after the leader's machine fails", report.Time),
 }
 
 // rivalTable compares cairn with one rival. Its figures have the rival in the place of etcd.

@@ -19,8 +19,8 @@ func TestPageNamesLossesAndGapsAgainstRivals(t *testing.T) {
 	for _, want := range []string{"| ZooKeeper 3.8.0 | cairn |",
 		"| 200/s | 100/s | 0.50, **cairn loses** |", "| put, 50 clients | not measured |",
 		"This run lacks Consul."} {
-		if !strings.Contains(pages[page], want) {
-			t.Errorf("no %q in:\n%s", want, pages[page])
+		if !strings.Contains(pages[allRows], want) {
+			t.Errorf("no %q in:\n%s", want, pages[allRows])
 		}
 	}
 }

@@ -27,12 +27,24 @@ var (
 	killed = show("3 members: no writes .* killed",
 		"3 members: no writes after the leader's process dies", report.Time)
 	silent = show("3 members: no writes .* silent",
-		"3 members: no writes after the leader goes silent", report.Time)
-	defragment = show("defragment", "large store: defragment after that compaction",
+		"3 members: no writes after the leader's machine fails", report.Time)
+	defragment = show("defragment", "large store: defragment after a compaction",
 		report.MaxWrite)
 	idle = show("3 members: an idle", "an idle member of 3",
 		report.CPUPerSecond, report.Memory, report.Private)
 	loaded = show("memory with .* after load", "large store: memory", report.Memory)
+)
+
+// The summary has one figure of each of these rows, too.
+var (
+	watchers = show("1000 watchers of a key on .*, 1 writer",
+		"1000 watchers get all changes of a key", report.Time)
+	clusterPuts = show("3 members: put to the leader, 1000 c", "3 members: put, 1000 clients",
+		report.Throughput, report.CPUPerOp)
+	clusterPutOne = show("3 members: put to the leader, 1 c", "3 members: put, 1 client",
+		report.Throughput, report.P99, report.CPUPerOp)
+	secureKubernetes = show("3 members with TLS and users: kubernetes, 16 c",
+		"3 members, TLS and users: requests as in Kubernetes, 16 clients", report.Throughput)
 )
 
 // The text also has the bytes that cairn reads in these rows. No table can compare them, because
@@ -52,8 +64,7 @@ var rows = []row{
 	puts, putOne, gets,
 	show("secure: linearizable get over TLS, 1000 c", "get over TLS, 1000 clients",
 		report.Throughput),
-	show("1000 watchers of a key on .*, 1 writer", "1000 watchers get all changes of a key",
-		report.Time),
+	watchers,
 	show("lease keep-alive, 1000 c", "lease keep-alive, 1000 clients", report.Throughput),
 	show("JSON: get", "get as JSON, 50 clients", report.CPUPerOp),
 	show("JSON: put", "put as JSON, 50 clients", report.CPUPerOp),
@@ -61,13 +72,7 @@ var rows = []row{
 	show("v2: put, 256 c", "put of the v2 API, 256 clients", report.Throughput, report.CPUPerOp),
 	show("kubernetes: 5000 nodes", "requests as in Kubernetes: 5000 nodes renew their leases",
 		report.Throughput),
-	show("3 members: put to the leader, 1000 c", "3 members: put, 1000 clients",
-		report.Throughput, report.CPUPerOp),
-	show("3 members: put to the leader, 1 c", "3 members: put, 1 client",
-		report.Throughput, report.P99, report.CPUPerOp),
-	show("3 members with TLS and users: kubernetes, 16 c",
-		"3 members, TLS and users: requests as in Kubernetes, 16 clients",
-		report.Throughput),
+	clusterPuts, clusterPutOne, secureKubernetes,
 	idle, killed, silent,
 	show("3 members: silent leader, cairn's", "silent leader: cairn's Go client with all endpoints",
 		report.Time, report.MaxWrite),
@@ -89,15 +94,15 @@ var rows = []row{
 	show("busy: large overwrites", "txns of 100 overwrites of 10 KB, with compactions",
 		report.Throughput, report.MaxWrite, report.Size),
 	smallCompaction, largeCompaction,
-	show("aged by 4320 flushes: start", "a quiet member after a day (4320 flushes): start",
+	show("aged by 4320 flushes: start", "a small member that has run for a day: start",
 		report.Time, report.OfRestored),
-	show("aged by 4320 flushes: backup", "a quiet member after a day (4320 flushes): backup",
+	show("aged by 4320 flushes: backup", "a small member that has run for a day: backup",
 		report.Time, report.OfRestored),
-	show("aged by 4320 flushes: hash", "a quiet member after a day (4320 flushes): hash",
+	show("aged by 4320 flushes: hash", "a small member that has run for a day: hash of all keys",
 		report.Time, report.OfRestored),
 }
 
-// Shows reports whether the page has figures of this work.
+// Shows reports whether the pages have figures of this work.
 func Shows(work string) bool {
 	return slices.ContainsFunc(slices.Concat(rows, rivalRows, noisyRows, realRows, []row{putParts}),
 		func(r row) bool { return r.work.MatchString(work) })

@@ -16,14 +16,16 @@ var noisyRows = func() (all []row) {
 	return all
 }()
 
+var distantGet = show("35 ms apart: .* a follower, 1 c",
+	"3 members, 35 ms apart: get at a follower, 1 client", report.Mean)
+
 // realRows have what a test machine lacks: idle watchers, and distance.
 var realRows = []row{
 	show(`\d+ idle watch streams: put, 1 c`, "10,000 idle watch streams: put, 1 client",
 		report.Mean),
 	show(`\d+ idle watch streams: put, 1000 c`, "10,000 idle watch streams: put, 1000 clients",
 		report.Throughput, report.CPUPerOp),
-	show("35 ms apart: .* a follower, 1 c", "3 members, 35 ms apart: get at a follower, 1 client",
-		report.Mean),
+	distantGet,
 	show("35 ms apart: .* a follower, 100 c",
 		"3 members, 35 ms apart: get at a follower, 100 clients", report.Mean),
 }
