@@ -130,6 +130,7 @@ func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 	for _, second := range []string{"localhost:12379", "localhost:12380"} {
 		pairs = append(pairs, second, atLocalhost(ports.Free(t)))
 	}
+	pairs = append(pairs, "go run ./cmd/cairn", `"$CAIRN_BIN"`) // the test has built the program
 	here := strings.NewReplacer(pairs...).Replace
 
 	script := prelude + here(before)
