@@ -17,18 +17,21 @@ var errNoKeys = errors.New("the profile has no keys")
 // profileProvider gives the keys of a profile in Amazon's credentials file. The provider of the
 // library overlooks names in capitals, and splits the command of credential_process at each space.
 type profileProvider struct {
-	file, profile string
-	process       processKeys // the last result of credential_process, if the profile has one
+	file    string
+	profile string
+	config  string      // the path of Amazon's other file, or "" if that does not count
+	process processKeys // the last result of credential_process, if the profile has one
 }
 
 // readCredentialsFile returns nil if there is no file, or if it has no keys for the profile. A file
 // that cannot be used is an error, because the role of the machine is somebody else.
 func readCredentialsFile() (*credentials.Credentials, error) {
-	file := env("SHARED_CREDENTIALS_FILE")
-	if home, err := os.UserHomeDir(); file == "" && err == nil {
-		file = filepath.Join(home, ".aws", "credentials")
+	p := &profileProvider{file: fileOfAmazon("SHARED_CREDENTIALS_FILE", "credentials"),
+		profile: cmp.Or(env("PROFILE"), "default")}
+	if env("PROFILE") != "" { // or a file of the home could replace the role of a machine unasked
+		p.config = fileOfAmazon("CONFIG_FILE", "config")
 	}
-	c := credentials.New(&profileProvider{file: file, profile: cmp.Or(env("PROFILE"), "default")})
+	c := credentials.New(p)
 	_, err := c.GetWithContext(nil)
 	if errors.Is(err, errNoKeys) {
 		return nil, nil
@@ -37,6 +40,13 @@ func readCredentialsFile() (*credentials.Credentials, error) {
 		return nil, err
 	}
 	return c, nil
+}
+
+func fileOfAmazon(variable, name string) string {
+	if home, err := os.UserHomeDir(); env(variable) == "" && err == nil {
+		return filepath.Join(home, ".aws", name)
+	}
+	return env(variable)
 }
 
 // IsExpired is always true for keys that stand in the file, so that new ones need no restart.
@@ -51,49 +61,74 @@ func (p *profileProvider) RetrieveWithCredContext(
 ) (credentials.Value, error) {
 	keys, err := p.retrieve()
 	if err != nil {
-		return keys, fmt.Errorf("cannot use the profile %q of %s: %w", p.profile, p.file, err)
+		return keys, fmt.Errorf("cannot use the profile %q of AWS: %w", p.profile, err)
 	}
 	keys.SignerType = credentials.SignatureV4
 	return keys, nil
 }
 
-func (p *profileProvider) retrieve() (credentials.Value, error) {
+func (p *profileProvider) retrieve() (none credentials.Value, err error) {
 	p.process = processKeys{}
-	keys, command, err := readProfile(p.file, p.profile)
+	found, err := readSection(p.file, p.profile)
+	if err == nil && found == (profileSection{}) {
+		found, err = p.readConfig()
+	}
 	switch {
 	case err != nil:
-		return keys, err
-	case keys.AccessKeyID != "" && keys.SecretAccessKey != "":
-		return keys, nil // Amazon's tools, too, prefer these to the command
-	case command != "":
-		p.process, err = runCredentialProcess(command)
+		return none, err
+	case found.keys.AccessKeyID != "" && found.keys.SecretAccessKey != "":
+		return found.keys, nil // Amazon's tools, too, prefer these to the command
+	case found.command != "":
+		p.process, err = runCredentialProcess(found.command)
 		return p.process.value, err
-	case keys.AccessKeyID != "":
-		return keys, errors.New("it has aws_access_key_id: add aws_secret_access_key")
+	case found.keys.AccessKeyID != "":
+		return none, fmt.Errorf("%s has aws_access_key_id: add aws_secret_access_key", p.file)
 	}
-	return keys, errNoKeys
+	return none, errNoKeys
 }
 
-// readProfile returns the keys and the credential_process of a section. A missing file has neither.
-func readProfile(file, section string) (keys credentials.Value, command string, _ error) {
+// readConfig takes only the command from the file in which Amazon's manual puts it.
+func (p *profileProvider) readConfig() (profileSection, error) {
+	name := "profile " + p.profile
+	if p.profile == "default" {
+		name = p.profile
+	}
+	found, err := readSection(p.config, name)
+	if found.assumesRole { // the keys of the command would be those of somebody else
+		return profileSection{}, err
+	}
+	return profileSection{command: found.command}, err
+}
+
+// profileSection is what one file says about a profile.
+type profileSection struct {
+	keys        credentials.Value
+	command     string // of credential_process
+	assumesRole bool
+}
+
+// readSection takes a missing file for an empty one.
+func readSection(file, name string) (found profileSection, _ error) {
 	if _, err := os.Stat(file); err != nil {
-		return keys, "", nil // this also fails for a service that may not enter its home
+		return found, nil // this also fails for a service that may not enter its home
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return keys, "", fmt.Errorf("%w: correct the file, or remove it", err)
+		return found, fmt.Errorf("%w: correct the file, or remove it", err)
 	}
 	plain, plainErr := ini.LoadSources(ini.LoadOptions{InsensitiveKeys: true}, text)
 	// A command keeps its quotes, and "#" between them is no comment.
 	raw, rawErr := ini.LoadSources(ini.LoadOptions{InsensitiveKeys: true,
 		PreserveSurroundedQuote: true, IgnoreInlineComment: true}, text)
 	if plainErr != nil || rawErr != nil { // these errors may quote a secret
-		return keys, "", errors.New("a line is malformed: correct the file, or remove it")
+		return found, fmt.Errorf("%s: a line is malformed: correct the file, or remove it", file)
 	}
 
-	profile := plain.Section(section)
-	keys.AccessKeyID = profile.Key("aws_access_key_id").String()
-	keys.SecretAccessKey = profile.Key("aws_secret_access_key").String()
-	keys.SessionToken = profile.Key("aws_session_token").String()
-	return keys, raw.Section(section).Key("credential_process").Value(), nil
+	section := plain.Section(name)
+	found.keys.AccessKeyID = section.Key("aws_access_key_id").String()
+	found.keys.SecretAccessKey = section.Key("aws_secret_access_key").String()
+	found.keys.SessionToken = section.Key("aws_session_token").String()
+	found.command = raw.Section(name).Key("credential_process").Value()
+	found.assumesRole = section.HasKey("role_arn")
+	return found, nil
 }

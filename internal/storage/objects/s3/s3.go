@@ -32,6 +32,7 @@ type Store struct {
 	host      string // of the endpoint, for messages
 	clients   *clientChoice
 	transport *http.Transport
+	creds     *credentials.Credentials
 	sse       encrypt.ServerSide // nil for the default of the bucket
 }
 
@@ -46,6 +47,10 @@ const (
 // conflictAttempts bounds the requests of a Create that gets "409 Conflict". Amazon sends that
 // while another request for the name is under way.
 const conflictAttempts = 5
+
+// staleKeyCodes are the errors of a store for keys that somebody has replaced.
+var staleKeyCodes = []string{"InvalidAccessKeyId", "ExpiredToken", "InvalidToken",
+	"SignatureDoesNotMatch"}
 
 // Open takes endpoint, region and credentials from the usual AWS_* variables.
 func Open(at objects.Location) (*Store, error) {
@@ -85,7 +90,7 @@ func Open(at objects.Location) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Store{at, endpoint.Host, clients, transport, sse}, nil
+	return &Store{at, endpoint.Host, clients, transport, creds, sse}, nil
 }
 
 // env returns the first of some AWS_* variables that is set.
@@ -108,8 +113,8 @@ func findCredentials(transport http.RoundTripper) (*credentials.Credentials, err
 	}
 	if profile := env("PROFILE"); profile != "" { // the role of the machine is somebody else
 		return nil, fmt.Errorf("AWS_PROFILE: the credentials file has no keys for %q, and cairn "+
-			"does not read ~/.aws/config: set the variables that \"aws configure "+
-			"export-credentials --format env\" prints", profile)
+			"reads only credential_process in ~/.aws/config: set the variables that \"aws "+
+			"configure export-credentials --format env\" prints", profile)
 	}
 	role := &credentials.IAM{Client: &http.Client{Transport: transport, Timeout: 5 * time.Second}}
 	if env("WEB_IDENTITY_TOKEN_FILE") != "" {
@@ -145,6 +150,9 @@ func (s *Store) key(name string) string { return path.Join(s.at.Path, name) }
 // explain takes the permissions that the request needs.
 func (s *Store) explain(err error, permissions string) error {
 	answer := minio.ToErrorResponse(err)
+	if slices.Contains(staleKeyCodes, answer.Code) {
+		s.creds.Expire() // keys without an expiration would otherwise stay until a restart
+	}
 	switch {
 	case err == nil:
 		return nil
