@@ -1,9 +1,11 @@
 package cairn
 
 import (
+	"cmp"
 	"context"
 	"io"
 
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/server"
@@ -77,6 +79,10 @@ type Exported = datadir.Exported
 // of an etcd. The etcd is then the same member of the same cluster, and the member does not start
 // again.
 func (c *Config) ExportTo(ctx context.Context, e Export) (*Exported, error) {
+	if err := cmp.Or(localpath.Check("--etcd-dir", e.EtcdDir, localpath.CopyLater),
+		localpath.Check("--etcd-wal-dir", e.EtcdWALDir, localpath.CopyLater)); err != nil {
+		return nil, err
+	}
 	done, err := c.settings().Dir().Export(ctx, datadir.Export{
 		To:        e.EtcdDir,
 		WALDir:    e.EtcdWALDir,

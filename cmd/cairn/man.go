@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 )
 
 func manCommand() *cobra.Command {
@@ -28,6 +29,9 @@ func manCommand() *cobra.Command {
 
 // writeManPages writes a page for the server, and one for each top command with its subcommands.
 func writeManPages(root *cobra.Command, dir string) error {
+	if err := localpath.Check("cairn man", dir, localpath.CopyLater); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}

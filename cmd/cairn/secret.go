@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/base/durable"
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 )
 
@@ -30,7 +31,11 @@ func secret(args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stdout, clustersecret.New())
 		return 0
 	}
-	if err := durable.Create(args[1], fmt.Appendln(nil, clustersecret.New())); err != nil {
+	err := localpath.Check("cairn secret new", args[1], localpath.CopyLater)
+	if err == nil {
+		err = durable.Create(args[1], fmt.Appendln(nil, clustersecret.New()))
+	}
+	if err != nil {
 		fmt.Fprintln(stderr, "cairn:", err)
 		return 1
 	}

@@ -19,6 +19,9 @@ func (c *Config) OpenLog() (io.Closer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--log-level: %w", err)
 	}
+	if err := c.checkLogOutputs(); err != nil { // the log also opens to report invalid options
+		return nil, err
+	}
 	cfg := logging.Config{
 		Level:   level,
 		Console: c.LogFormat == LogFormatConsole,

@@ -56,7 +56,7 @@ func (c *Config) Validate() error {
 		c.checkLimits(), c.checkProxy(), compaction, c.checkWebAccess(),
 		c.checkAutopilot(),
 		c.AuditLog.check(), c.Archive.check(), c.checkHistoryKeep(), c.Tracing.check(),
-		c.checkLog())
+		c.checkLog(), c.CheckPaths())
 }
 
 // positive returns an error for a number or duration that is not above 0.

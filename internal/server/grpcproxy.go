@@ -119,7 +119,7 @@ type GRPCProxy struct {
 // StartGRPCProxy starts to forward the v3 API. The proxy uses those fields of cfg that say how it
 // serves clients: addresses, TLS, limits, logs. It succeeds even if no member is running.
 func StartGRPCProxy(cfg config.Config, to GRPCProxyConfig) (*GRPCProxy, error) {
-	if err := cmp.Or(cfg.CheckTLS(), to.check()); err != nil {
+	if err := cmp.Or(cfg.CheckTLS(), cfg.CheckPaths(), to.check()); err != nil {
 		return nil, err
 	}
 	ownLog, err := cfg.OpenOwnLog()

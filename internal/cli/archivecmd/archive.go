@@ -16,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/durable"
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
@@ -89,6 +90,10 @@ func Command() *cobra.Command {
 }
 
 func createKey(cmd *cobra.Command, args []string) error {
+	err := localpath.Check("cairn archive key", args[0], localpath.CopyLater)
+	if err != nil {
+		return err
+	}
 	key, err := archive.NewKey()
 	if err != nil {
 		return err

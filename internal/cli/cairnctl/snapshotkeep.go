@@ -15,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/snapshot"
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	histories "github.com/cairn-kv/cairn/internal/state/history"
@@ -28,6 +29,8 @@ const (
 	backupTime = "20060102T150405Z"
 	// unfinishedFor is how long nobody has written to a file that a killed process has left.
 	unfinishedFor = time.Hour
+
+	backupAdvice = localpath.UseArchive + ". " + localpath.UsePipe
 )
 
 // backups takes snapshots into a directory, and deletes old ones.
@@ -59,6 +62,9 @@ that answers.`,
 			}
 			if args[0] == "-" {
 				return etcdctl.BadArgs(`name a directory. For a pipe, run "cairn snapshot save -"`)
+			}
+			if err := localpath.Check("a backup", args[0], backupAdvice); err != nil {
+				return etcdctl.BadArgs("%v", err)
 			}
 			if b.keep < 1 {
 				return etcdctl.BadArgs("--keep must be at least 1")

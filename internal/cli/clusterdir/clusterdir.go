@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 )
@@ -68,6 +69,9 @@ func (d *Dir) locate(path string) (err error) {
 
 // Create writes all files of a new cluster.
 func (d *Dir) Create(path string, members []Member) error {
+	if err := localpath.Check("cairn cluster new", path, localpath.CopyLater); err != nil {
+		return err
+	}
 	if err := d.locate(path); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/snapshot"
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
@@ -75,6 +76,9 @@ and the messages go to stderr.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return badArgs("snapshot save expects one argument <filename>")
+			}
+			if err := localpath.Check("snapshot save", args[0], localpath.UsePipe); err != nil {
+				return badArgs("%v", err)
 			}
 			_, cfg, err := a.setup(cmd, plain)
 			if err != nil {

@@ -1,8 +1,11 @@
 package etcdctl2
 
 import (
+	"cmp"
 	"errors"
 	"log"
+
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 )
 
 func (a *app) backupCommand() *command {
@@ -22,7 +25,11 @@ func (a *app) backupCommand() *command {
 		},
 		run: func([]string) error {
 			err := errors.New("this program cannot read a member's files")
+			urlErr := cmp.Or(localpath.Check("--backup-dir", b.BackupDir, localpath.UseArchive),
+				localpath.Check("--backup-wal-dir", b.BackupWALDir, localpath.UseArchive))
 			switch {
+			case urlErr != nil:
+				err = urlErr
 			case b.DataDir == "" || b.BackupDir == "":
 				err = errors.New("--data-dir and --backup-dir have to be given")
 			case a.Backup != nil:

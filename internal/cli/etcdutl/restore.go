@@ -8,11 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 )
+
+const restoreLocally = "The URL of an archive to read is the argument of \"cairn restore\""
 
 const (
 	defaultName    = "default"
@@ -74,6 +77,12 @@ file for each of them, with the same --initial-cluster and its own --name.`,
 			if (r.bump > 0) != r.markCompacted {
 				return &exitError{exitBadArgs,
 					errors.New("--mark-compacted required if --revision-bump > 0")}
+			}
+			// --if-empty runs before each start of a member, also of one that has such a directory.
+			err = cmp.Or(localpath.CheckUnlessInUse("--data-dir", r.dataDir, restoreLocally),
+				localpath.CheckUnlessInUse("--wal-dir", r.walDir, restoreLocally))
+			if err != nil {
+				return &exitError{exitBadArgs, err}
 			}
 			ctx, stop := interruptible(cmd.Context())
 			defer stop()

@@ -1,0 +1,49 @@
+// Package localpath refuses a URL in the place of a path that cairn writes to. The system would
+// take s3://bucket/prod for a relative path, and the data would stay on this machine.
+package localpath
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+)
+
+// These texts name what does the job for which somebody has given a URL.
+const (
+	UseArchive = "To keep the data in S3, start the members with --archive s3://BUCKET/PREFIX"
+	UsePipe    = `To upload a snapshot, pipe "cairn snapshot save -" into the tool of your store`
+	CopyLater  = "Write to this machine, and copy the result from there"
+)
+
+// urlStart matches a scheme, but no drive of Windows. Other tools write "s3:" without slashes.
+var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]+://|s3:)`)
+
+// Check returns an error if a path is a URL. subject is the option or the command that takes the
+// path. The error has only the scheme, because the rest of a URL may have a password.
+func Check(subject, path, advice string) error {
+	start := urlStart.FindString(path)
+	if start == "" {
+		return nil
+	}
+	if start == "file://" {
+		advice = "Write the path without file://"
+	}
+	folder := strings.TrimSuffix(start, "//")
+	if _, err := os.Stat(folder); err == nil {
+		advice += fmt.Sprintf(". An earlier run may have written to the local folder ./%s", folder)
+	}
+	return fmt.Errorf("%s takes a local path, and no URL (%s...). %s", subject, start, advice)
+}
+
+// CheckUnlessInUse is Check for the files of a member. It accepts a path that exists: a member that
+// has written there must start again.
+func CheckUnlessInUse(subject, path, advice string) error {
+	if !urlStart.MatchString(path) {
+		return nil
+	}
+	if _, err := os.Stat(path); err == nil {
+		return nil
+	}
+	return Check(subject, path, advice)
+}
