@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
 var (
@@ -117,6 +119,8 @@ func OutcomeUnknown(err error) bool {
 		return false
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return true
+	case strings.Contains(err.Error(), requestid.AnswerLost):
+		return true // the caller does not know which branch of its transaction has run
 	}
 	switch errorCode(err) {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Internal, codes.Unknown:
