@@ -128,9 +128,10 @@ func TestWaitingEndsWithTheContextAndLeavesTheQueue(t *testing.T) {
 	ctx, cancel := context.WithCancel(timeout(t))
 	go func() { wait(1); cancel() }()
 	require.ErrorIs(t, mb.Lock(ctx), context.Canceled)
-	resp, err := c.Get(timeout(t), mb.Key())
+	resp, err := c.Get(timeout(t), "/l/", client.WithPrefix())
 	require.NoError(t, err)
-	require.Empty(t, resp.Kvs)
+	require.Len(t, resp.Kvs, 1)
+	require.Equal(t, ma.Key(), string(resp.Kvs[0].Key))
 }
 
 func TestWaitingEndsWithTheSession(t *testing.T) {
@@ -332,4 +333,43 @@ func TestSessionAdoptsALease(t *testing.T) {
 	s.Orphan()
 	<-s.Done()
 	require.Error(t, s.Ctx().Err())
+}
+
+// The older key is data, so TryLock reads the queue again. Its own key is gone by then.
+func TestTryLockChecksItsOwnKey(t *testing.T) {
+	s, c := setup(t)
+	s.Set("a/data=1")
+	our := session(t, c)
+	s.Hook = func(ctx context.Context, method string, _ any) (err error) {
+		if method == "KV/Range" {
+			_, err = s.DeleteRange(ctx,
+				&pb.DeleteRangeRequest{Key: fmt.Appendf(nil, "a/%x", our.Lease())})
+		}
+		return err
+	}
+	require.Equal(t, concurrency.ErrSessionExpired,
+		concurrency.NewMutex(our, "a").TryLock(timeout(t)))
+}
+
+// The deletion of a failed Unlock may reach the server after the next Lock.
+func TestALateUnlockDoesNotFreeTheNextLock(t *testing.T) {
+	s, c := setup(t)
+	ctx, cancel := context.WithCancel(timeout(t))
+	var delayed atomic.Pointer[pb.TxnRequest]
+	s.Hook = func(_ context.Context, _ string, req any) error {
+		txn, ok := req.(*pb.TxnRequest)
+		if ok && txn.Success[0].GetRequestDeleteRange() != nil && delayed.CompareAndSwap(nil, txn) {
+			cancel()
+			return status.Error(codes.Unavailable, "the connection broke")
+		}
+		return nil
+	}
+	m := concurrency.NewMutex(session(t, c), "l")
+	require.NoError(t, m.Lock(timeout(t)))
+	require.Error(t, m.Unlock(ctx))
+	require.NoError(t, m.Lock(timeout(t)))
+	_, err := s.Txn(timeout(t), delayed.Load())
+	require.NoError(t, err)
+	require.Equal(t, concurrency.ErrLocked,
+		concurrency.NewMutex(session(t, c), "l").TryLock(timeout(t)))
 }

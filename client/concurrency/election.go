@@ -53,7 +53,7 @@ func (e *Election) Campaign(ctx context.Context, val string) error {
 		}
 	}
 	if !first {
-		if hdr, _, err = e.place.await(ctx); err != nil {
+		if hdr, err = e.place.await(ctx); err != nil {
 			e.abandon()
 			return err
 		}
@@ -85,12 +85,13 @@ func (e *Election) Proclaim(ctx context.Context, val string) error {
 	return nil
 }
 
-// Resign gives up the leadership. It does nothing if the session does not lead.
+// Resign gives up the leadership. It does nothing if the session does not lead. After an error, the
+// key may still keep others from leading: call Resign again, or close the session.
 func (e *Election) Resign(ctx context.Context) error {
-	if !e.lead {
+	e.lead = false
+	if e.place.rev <= 0 {
 		return nil
 	}
-	e.lead = false
 	hdr, err := e.place.give(ctx)
 	if err == nil {
 		e.hdr = hdr
@@ -127,8 +128,16 @@ func (e *Election) Observe(ctx context.Context) <-chan *client.GetResponse {
 	return out
 }
 
-// Key returns the key of the candidate, and Rev its create revision. Header is that of the response
-// that made the session the leader.
-func (e *Election) Key() string                { return e.place.key }
+// Key returns the key of the candidate. It is "" before Campaign, after a failed one, and after
+// Resign or the loss that Proclaim has reported.
+func (e *Election) Key() string {
+	if !e.lead {
+		return ""
+	}
+	return e.place.key
+}
+
+// Rev returns the create revision of Key. Header is that of the response that made the session the
+// leader.
 func (e *Election) Rev() int64                 { return e.place.rev }
 func (e *Election) Header() *pb.ResponseHeader { return e.hdr }

@@ -38,6 +38,7 @@ type place struct {
 	rev int64 // create revision; -1 if the session is not in the queue
 
 	joined bool // counted in the session's queues
+	giving bool // give has failed, so its deletion may still take effect
 
 	awaited client.LeaseID // of the last predecessor since enter
 }
@@ -56,6 +57,11 @@ func (p *place) isMine() client.Cmp {
 func (p *place) enter(
 	ctx context.Context, val string,
 ) (hdr *pb.ResponseHeader, first bool, present *mvccpb.KeyValue, err error) {
+	if p.giving { // a late deletion must not hit a key that this call has taken for its own
+		if _, err := p.give(ctx); err != nil {
+			return nil, false, nil, err
+		}
+	}
 	if err := p.join(ctx); err != nil {
 		return nil, false, nil, err
 	}
@@ -66,14 +72,15 @@ func (p *place) enter(
 		[]client.Cmp{client.Compare(client.CreateRevision(p.key), "=", 0)},
 		[]client.Op{put, oldest}, []client.Op{client.OpGet(p.key), oldest})
 	if err != nil {
-		p.rev = -1
 		if client.OutcomeUnknown(err) {
-			p.abandon()
+			p.deleteUnknownKey()
 			if ctx.Err() != nil {
 				err = ctx.Err() // without it, the client would have asked again
 			}
 		}
-		p.leave()
+		if p.rev < 0 { // otherwise an earlier call has succeeded, and its caller still holds
+			p.leave()
+		}
 		return nil, false, nil, err
 	}
 	if len(resp.Responses) != 2 {
@@ -92,21 +99,19 @@ func (p *place) enter(
 	return resp.Header, first, present, nil
 }
 
-// await waits until the session's key is the first in the queue. kv is the key at that time.
-func (p *place) await(
-	caller context.Context,
-) (hdr *pb.ResponseHeader, kv *mvccpb.KeyValue, err error) {
+// await waits until the session's key is the first in the queue.
+func (p *place) await(caller context.Context) (hdr *pb.ResponseHeader, err error) {
 	ctx, cancel := context.WithCancel(caller)
 	defer cancel()
 	defer context.AfterFunc(p.s.Ctx(), cancel)()
-	fail := func(err error) (*pb.ResponseHeader, *mvccpb.KeyValue, error) {
+	fail := func(err error) (*pb.ResponseHeader, error) {
 		// If the session uses the caller's context, it ends with that. Its lease has not expired.
 		if caller.Err() != nil {
 			err = caller.Err()
 		} else if p.s.Ctx().Err() != nil {
 			err = ErrSessionExpired
 		}
-		return nil, nil, err
+		return nil, err
 	}
 	for {
 		before, rev, err := p.predecessor(ctx)
@@ -121,14 +126,23 @@ func (p *place) await(
 			return fail(err) // after a compaction the queue is read again
 		}
 	}
-	resp, err := p.s.Client().Get(ctx, p.key)
-	if err != nil {
+	if hdr, err = p.confirm(ctx); err != nil {
 		return fail(err)
 	}
-	if len(resp.Kvs) == 0 || resp.Kvs[0].CreateRevision != p.rev {
-		return nil, nil, ErrSessionExpired
+	return hdr, nil
+}
+
+// confirm returns ErrSessionExpired if the session's key is gone. Each wait ends with it: a session
+// without a key has no predecessors either, and those behind it do not wait for it.
+func (p *place) confirm(ctx context.Context) (*pb.ResponseHeader, error) {
+	resp, err := p.s.Client().Get(ctx, p.key)
+	if err != nil {
+		return nil, err
 	}
-	return resp.Header, resp.Kvs[0], nil
+	if len(resp.Kvs) == 0 || resp.Kvs[0].CreateRevision != p.rev {
+		return nil, ErrSessionExpired
+	}
+	return resp.Header, nil
 }
 
 // predecessor returns the last key before the session's own in the queue, or "" if there is none,
@@ -208,7 +222,7 @@ func (p *place) join(ctx context.Context) error {
 
 // leave is the opposite of join.
 func (p *place) leave() {
-	p.rev = -1
+	p.rev, p.giving = -1, false
 	if !p.joined {
 		return
 	}
@@ -234,7 +248,7 @@ func (p *place) commit(
 ) (*client.TxnResponse, error) {
 	for pause := firstRepeat; ; pause = min(2*pause, lastRepeat) {
 		resp, err := p.s.Client().Txn(ctx).If(cmps...).Then(then...).Else(otherwise...).Commit()
-		if err == nil || ctx.Err() != nil || !client.OutcomeUnknown(err) {
+		if !client.OutcomeUnknown(err) || ctx.Err() != nil || p.s.Client().Ctx().Err() != nil {
 			return resp, err
 		}
 		select {
@@ -248,6 +262,7 @@ func (p *place) commit(
 // give removes the session from the queue. It deletes only the key that was put, and not a later
 // key of the same session.
 func (p *place) give(ctx context.Context) (*pb.ResponseHeader, error) {
+	p.giving = true
 	resp, err := p.commit(ctx, []client.Cmp{p.isMine()}, []client.Op{client.OpDelete(p.key)}, nil)
 	if err != nil {
 		return nil, err
@@ -256,25 +271,29 @@ func (p *place) give(ctx context.Context) (*pb.ResponseHeader, error) {
 	return resp.Header, nil
 }
 
-// abandon removes the session from the queue after a failed wait. It does not use the caller's
-// context, which may have ended. The session repeats the deletion until there is an answer;
-// otherwise the key could block the queue for as long as the session lives.
-//
-// If the answer to enter was lost, the create revision is not known. Then the key is deleted unless
-// another place of the session uses it.
+// abandon removes the session from the queue after a failed wait.
 func (p *place) abandon() {
-	defer p.leave()
+	p.deleteKey(p.isMine(), false)
+	p.leave()
+}
+
+// deleteUnknownKey deletes the key that enter may have created without a response. It spares the
+// key of an earlier call, and a key that another place of the session uses.
+func (p *place) deleteUnknownKey() {
+	p.deleteKey(client.Compare(client.CreateRevision(p.key), ">", max(p.rev, 0)), true)
+}
+
+// deleteKey deletes the session's key if a comparison holds. It does not use the caller's context,
+// which may have ended. The session repeats the deletion until there is a response; otherwise the
+// key could block the queue for as long as the session lives.
+func (p *place) deleteKey(mine client.Cmp, unlessShared bool) {
 	s := p.s
 	s.mu.Lock()
 	q := s.queues[p.key]
 	if q == nil { // a resumed election
 		q = &queued{}
 	}
-	mine := p.isMine()
-	if p.rev < 0 {
-		mine = client.Compare(client.CreateRevision(p.key), ">", 0)
-	}
-	if p.rev < 0 && q.places > 1 || q.free != nil {
+	if (unlessShared && q.places > 1) || q.free != nil {
 		s.mu.Unlock()
 		return
 	}
