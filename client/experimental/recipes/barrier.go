@@ -2,6 +2,10 @@ package recipe
 
 import (
 	"context"
+	"errors"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
@@ -16,7 +20,7 @@ type Barrier struct {
 // NewBarrier returns the barrier with this key.
 func NewBarrier(c *client.Client, key string) *Barrier { return &Barrier{c, key} }
 
-// Hold closes the barrier.
+// Hold closes the barrier. It stays closed until Release, also if this process dies.
 func (b *Barrier) Hold() error {
 	_, err := create(b.c.Ctx(), b.c, b.key, "", client.NoLease)
 	return err
@@ -39,7 +43,9 @@ type DoubleBarrier struct {
 	s     *concurrency.Session
 	key   string
 	count int
-	mine  *EphemeralKV
+
+	mine   *RemoteKV // nil before the first Enter has succeeded
+	opened int64     // the revision that has let this process pass
 }
 
 // NewDoubleBarrier returns the barrier with this key for count processes. Each process has its own
@@ -50,60 +56,98 @@ func NewDoubleBarrier(s *concurrency.Session, key string, count int) *DoubleBarr
 
 func (b *DoubleBarrier) ready() string { return b.key + "/ready" }
 
-// waiters returns the processes in the barrier, in the order in which they have entered.
-func (b *DoubleBarrier) waiters(ctx context.Context) (*client.GetResponse, error) {
+// waiters returns the processes in the barrier, in the order in which they have entered. It leaves
+// out those that have entered after the revision upTo, unless that is 0.
+func (b *DoubleBarrier) waiters(ctx context.Context, upTo int64) (*client.GetResponse, error) {
 	return b.s.Client().Get(ctx, b.key+"/waiters/", client.WithPrefix(), client.WithKeysOnly(),
-		client.WithSort(client.SortByCreateRevision, client.SortAscend))
+		client.WithSort(client.SortByCreateRevision, client.SortAscend),
+		client.WithMaxCreateRev(upTo))
 }
 
-// Enter waits until all processes have entered.
+// Enter waits until all processes have entered. It fails with concurrency.ErrSessionExpired if the
+// session or its key is lost meanwhile.
 func (b *DoubleBarrier) Enter() error { return b.EnterContext(b.s.Ctx()) }
 
 // EnterContext is Enter. If ctx ends first, the process has not entered.
 func (b *DoubleBarrier) EnterContext(ctx context.Context) error {
-	if in, err := b.waiters(ctx); err != nil {
-		return err
+	if in, err := b.waiters(ctx, 0); err != nil {
+		return waitError(ctx, b.s, err)
 	} else if len(in.Kvs) >= b.count {
 		return ErrTooManyClients
 	}
-	var err error
-	if b.mine, err = createEphemeral(ctx, b.s, b.key+"/waiters"); err != nil {
+	var opened int64
+	turn := func(ctx context.Context, mine *RemoteKV) (err error) {
+		opened, err = b.await(ctx, mine)
 		return err
 	}
-	if err = b.await(ctx); err != nil {
-		_ = b.mine.Delete() // otherwise it ends with the session
+	mine, err := waitWithKey(ctx, b.s, b.key+"/waiters", turn)
+	if err == nil {
+		b.mine, b.opened = mine, opened
 	}
 	return err
 }
 
-// await waits for the others. The last one that fits tells them.
-func (b *DoubleBarrier) await(ctx context.Context) error {
-	in, err := b.waiters(ctx)
+// await waits for the others. The last one that fits tells them, at the revision opened.
+func (b *DoubleBarrier) await(ctx context.Context, mine *RemoteKV) (opened int64, _ error) {
+	in, err := b.waiters(ctx, 0)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if len(in.Kvs) >= b.count {
 		switch last := in.Kvs[b.count-1].CreateRevision; {
-		case b.mine.rev > last:
-			return ErrTooManyClients
-		case b.mine.rev == last:
-			_, err := b.s.Client().Put(ctx, b.ready(), "")
-			return err
+		case mine.rev > last:
+			return 0, ErrTooManyClients
+		case mine.rev == last:
+			resp, err := mine.c.Put(ctx, b.ready(), "")
+			if err != nil {
+				return 0, err
+			}
+			return resp.Header.Revision, nil
 		}
 	}
-	return waitExists(ctx, b.s.Client(), b.ready())
+	return b.awaitReady(ctx, mine.rev)
+}
+
+// awaitReady returns the revision of a put of the key ready after the revision entered. An older
+// put belongs to an earlier round, whose last process has died before it could delete the key.
+func (b *DoubleBarrier) awaitReady(ctx context.Context, entered int64) (int64, error) {
+	for known := entered; ; {
+		put, err := wait(ctx, b.s.Client(), b.ready(), []mvccpb.Event_EventType{mvccpb.Event_PUT},
+			client.WithRev(known+1))
+		if err == nil {
+			return put.Kv.ModRevision, nil
+		}
+		if !errors.Is(err, rpctypes.ErrCompacted) {
+			return 0, err
+		}
+		resp, err := b.s.Client().Get(ctx, b.ready())
+		if err != nil {
+			return 0, err
+		}
+		if len(resp.Kvs) > 0 && resp.Kvs[0].ModRevision > entered {
+			return resp.Kvs[0].ModRevision, nil
+		}
+		known = resp.Header.Revision
+	}
 }
 
 // Leave waits until all processes want to leave.
 func (b *DoubleBarrier) Leave() error { return b.LeaveContext(b.s.Ctx()) }
 
-// LeaveContext is Leave, and ends with ctx.
-//
-// The process that entered first stays until all others have left. It waits for the one that
-// entered last, and the others wait for it.
+// LeaveContext is Leave, and ends with ctx. After an error, call it again.
 func (b *DoubleBarrier) LeaveContext(ctx context.Context) error {
+	if err := b.leave(ctx); err != nil {
+		return waitError(ctx, b.s, err)
+	}
+	return nil
+}
+
+// leave lets the process that entered first stay until all others have left. It waits for the one
+// that entered last, and the others wait for it. Nobody waits for a process of the next round.
+func (b *DoubleBarrier) leave(ctx context.Context) error {
+	c := b.s.Client()
 	for {
-		in, err := b.waiters(ctx)
+		in, err := b.waiters(ctx, b.opened)
 		if err != nil || len(in.Kvs) == 0 {
 			return err
 		}
@@ -111,17 +155,17 @@ func (b *DoubleBarrier) LeaveContext(ctx context.Context) error {
 		other := first
 		if b.mine != nil && first == b.mine.key {
 			if first == last {
-				_, err := b.s.Client().Txn(ctx).Then(client.OpDelete(b.ready()),
+				_, err := c.Txn(ctx).Then(client.OpDelete(b.ready()),
 					client.OpDelete(first)).Commit()
 				return err
 			}
 			other = last
 		} else if b.mine != nil {
-			if err := b.mine.Delete(); err != nil {
+			if _, err := c.Delete(ctx, b.mine.key); err != nil {
 				return err
 			}
 		}
-		if err := waitGone(ctx, b.s.Client(), other); err != nil {
+		if err := waitGone(ctx, c, other); err != nil {
 			return err
 		}
 	}

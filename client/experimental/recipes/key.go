@@ -15,7 +15,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/client/concurrency"
 )
 
 var (
@@ -77,23 +76,14 @@ func createUnique(
 	ctx context.Context, c *client.Client, prefix, val string, lease client.LeaseID,
 ) (*RemoteKV, error) {
 	for {
-		kv, err := create(ctx, c, fmt.Sprintf("%s/%d", prefix, time.Now().UnixNano()), val, lease)
+		kv, err := create(ctx, c, uniqueKey(prefix), val, lease)
 		if !errors.Is(err, ErrKeyExists) {
 			return kv, err
 		}
 	}
 }
 
-// createEphemeral is createUnique for a key that ends with the session.
-func createEphemeral(
-	ctx context.Context, s *concurrency.Session, prefix string,
-) (*EphemeralKV, error) {
-	kv, err := createUnique(ctx, s.Client(), prefix, "", s.Lease())
-	if err != nil {
-		return nil, err
-	}
-	return &EphemeralKV{*kv}, nil
-}
+func uniqueKey(prefix string) string { return fmt.Sprintf("%s/%d", prefix, time.Now().UnixNano()) }
 
 // WaitEvents waits until a key has had events of these types in this order, from a revision on. It
 // returns the last one.
@@ -137,24 +127,12 @@ func wait(
 
 // waitGone waits until a key does not exist. If the history is compacted meanwhile, it looks again.
 func waitGone(ctx context.Context, c *client.Client, key string) error {
-	return until(ctx, c, key, mvccpb.Event_DELETE, func(found bool) bool { return !found })
-}
-
-// waitExists waits until a key exists.
-func waitExists(ctx context.Context, c *client.Client, key string) error {
-	return until(ctx, c, key, mvccpb.Event_PUT, func(found bool) bool { return found })
-}
-
-func until(
-	ctx context.Context, c *client.Client, key string, event mvccpb.Event_EventType,
-	done func(found bool) bool,
-) error {
 	for {
 		resp, err := c.Get(ctx, key)
-		if err != nil || done(len(resp.Kvs) > 0) {
+		if err != nil || len(resp.Kvs) == 0 {
 			return err
 		}
-		_, err = wait(ctx, c, key, []mvccpb.Event_EventType{event},
+		_, err = wait(ctx, c, key, []mvccpb.Event_EventType{mvccpb.Event_DELETE},
 			client.WithRev(resp.Header.Revision+1))
 		if !errors.Is(err, rpctypes.ErrCompacted) {
 			return err

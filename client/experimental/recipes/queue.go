@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,8 @@ func (q *Queue) Enqueue(val string) error {
 // Dequeue takes the oldest item. It waits if there is none.
 func (q *Queue) Dequeue() (string, error) { return q.DequeueContext(q.c.Ctx()) }
 
-// DequeueContext is Dequeue, and ends with ctx.
+// DequeueContext is Dequeue, and ends with ctx. If it is deleting an item at that moment, it waits
+// up to 5 s longer, and returns the item.
 func (q *Queue) DequeueContext(ctx context.Context) (string, error) {
 	return take(ctx, q.c, q.prefix+"/", client.WithFirstRev())
 }
@@ -83,7 +85,8 @@ func (q *PriorityQueue) Enqueue(val string, pr uint16) error {
 // Dequeue takes the first item of the lowest priority. It waits if there is none.
 func (q *PriorityQueue) Dequeue() (string, error) { return q.DequeueContext(q.c.Ctx()) }
 
-// DequeueContext is Dequeue, and ends with ctx.
+// DequeueContext is Dequeue, and ends with ctx. If it is deleting an item at that moment, it waits
+// up to 5 s longer, and returns the item.
 func (q *PriorityQueue) DequeueContext(ctx context.Context) (string, error) {
 	return take(ctx, q.c, q.key+"/", client.WithFirstKey())
 }
@@ -107,14 +110,26 @@ func take(
 			continue
 		}
 		item := resp.Kvs[0]
-		key := string(item.Key)
-		taken, err := c.Txn(ctx).If(client.Compare(client.ModRevision(key), "=", item.ModRevision)).
-			Then(client.OpDelete(key)).Commit()
+		taken, err := deleteItem(ctx, c, item)
 		if err != nil {
 			return "", err
 		}
-		if taken.Succeeded {
+		if taken {
 			return string(item.Value), nil
 		}
 	}
+}
+
+// deleteItem reports whether this process has deleted the item. It waits for the response after the
+// end of ctx, too: the item would be lost if the caller went away with an error.
+func deleteItem(ctx context.Context, c *client.Client, item *mvccpb.KeyValue) (bool, error) {
+	late, cancel := outlast(ctx)
+	defer cancel()
+	key := string(item.Key)
+	resp, err := c.Txn(late).If(client.Compare(client.ModRevision(key), "=", item.ModRevision)).
+		Then(client.OpDelete(key)).Commit()
+	if err != nil {
+		return false, cmp.Or(ctx.Err(), err)
+	}
+	return resp.Succeeded, nil
 }

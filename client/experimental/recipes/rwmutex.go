@@ -2,6 +2,8 @@ package recipe
 
 import (
 	"context"
+	"slices"
+	"sync"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
@@ -9,10 +11,14 @@ import (
 
 // RWMutex is held by any number of readers or by one writer. Who asks first gets it first. It is
 // not for concurrent use; give each goroutine one of its own.
+//
+// A wait fails with concurrency.ErrSessionExpired if the session or its key is lost meanwhile.
 type RWMutex struct {
 	s      *concurrency.Session
 	prefix string
-	mine   *EphemeralKV
+
+	mu   sync.Mutex
+	held []*RemoteKV // one key for each call that has succeeded, and has no Unlock yet
 }
 
 // NewRWMutex returns the lock whose keys are below prefix.
@@ -36,28 +42,58 @@ func (rwm *RWMutex) LockContext(ctx context.Context) error {
 	return rwm.lock(ctx, "write", rwm.prefix)
 }
 
-// RUnlock and Unlock release the lock.
-func (rwm *RWMutex) RUnlock() error { return rwm.mine.Delete() }
-func (rwm *RWMutex) Unlock() error  { return rwm.mine.Delete() }
+// RUnlock releases the lock of a reader. After an error, call it again.
+func (rwm *RWMutex) RUnlock() error { return rwm.Unlock() }
+
+// Unlock releases the lock of a writer. After an error, call it again.
+func (rwm *RWMutex) Unlock() error {
+	mine := rwm.takeHeld()
+	if mine == nil {
+		return nil
+	}
+	err := mine.Delete()
+	if err != nil {
+		rwm.addHeld(mine)
+	}
+	return err
+}
+
+func (rwm *RWMutex) addHeld(mine *RemoteKV) {
+	rwm.mu.Lock()
+	defer rwm.mu.Unlock()
+	rwm.held = append(rwm.held, mine)
+}
+
+// takeHeld removes the newest key from held. It returns nil if there is none.
+func (rwm *RWMutex) takeHeld() *RemoteKV {
+	rwm.mu.Lock()
+	defer rwm.mu.Unlock()
+	last := len(rwm.held) - 1
+	if last < 0 {
+		return nil
+	}
+	mine := rwm.held[last]
+	rwm.held = slices.Delete(rwm.held, last, last+1)
+	return mine
+}
 
 // lock adds a key and waits until there is no older one among the others.
-func (rwm *RWMutex) lock(ctx context.Context, kind, others string) (err error) {
-	if rwm.mine, err = createEphemeral(ctx, rwm.s, rwm.prefix+kind); err != nil {
-		return err
-	}
-	c := rwm.s.Client()
-	for {
-		resp, err := c.Get(ctx, others, append(client.WithLastRev(),
-			client.WithMaxModRev(rwm.mine.rev-1))...)
-		if err == nil && len(resp.Kvs) == 0 {
-			return nil
-		}
-		if err == nil {
-			err = waitGone(ctx, c, string(resp.Kvs[0].Key))
-		}
-		if err != nil {
-			_ = rwm.mine.Delete() // otherwise it ends with the session
-			return err
+func (rwm *RWMutex) lock(ctx context.Context, kind, others string) error {
+	turn := func(ctx context.Context, mine *RemoteKV) error {
+		for {
+			resp, err := mine.c.Get(ctx, others, append(client.WithLastRev(),
+				client.WithMaxModRev(mine.rev-1))...)
+			if err != nil || len(resp.Kvs) == 0 {
+				return err
+			}
+			if err := waitGone(ctx, mine.c, string(resp.Kvs[0].Key)); err != nil {
+				return err
+			}
 		}
 	}
+	mine, err := waitWithKey(ctx, rwm.s, rwm.prefix+kind, turn)
+	if err == nil {
+		rwm.addHeld(mine)
+	}
+	return err
 }
