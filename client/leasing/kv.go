@@ -7,10 +7,15 @@
 // may be a little old.
 //
 // All clients that write the keys must use this package with the same prefix, or that of etcd.
+//
+// A key with a lease is always read from the server, because its expiry asks no owner. For the same
+// reason, do not delete an ownership key or revoke its lease: the owner serves the old value until
+// its watch tells it.
 package leasing
 
 import (
 	"context"
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +24,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
+	"github.com/cairn-kv/cairn/client/internal/session"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
@@ -55,7 +61,7 @@ type entry struct {
 	value   *client.GetResponse // nil if the key has to be read again
 	writers int                 // writes of this client that are under way
 	writes  int                 // writes of this client that have begun so far
-	revoked bool                // somebody waits for the key
+	endedAt int64               // an ownership that has begun before this revision has ended
 }
 
 // NewKV returns a KV that owns the keys it reads, below the prefix pfx, and a function that closes
@@ -110,7 +116,7 @@ func (k *kv) serve(s *concurrency.Session, first bool) error {
 	if err != nil {
 		return err
 	}
-	wanted := k.c.Watch(ctx, k.prefix, client.WithPrefix(), client.WithFilterDelete(),
+	wanted := k.c.Watch(ctx, k.prefix, client.WithPrefix(),
 		client.WithRev(now.Header.Revision+1))
 	k.mu.Lock()
 	k.session = s
@@ -126,15 +132,26 @@ func (k *kv) serve(s *concurrency.Session, first bool) error {
 				return nil
 			}
 			for _, ev := range resp.Events {
-				if string(ev.Kv.Value) == revoke {
-					k.give(strings.TrimPrefix(string(ev.Kv.Key), k.prefix))
-				}
+				k.react(ev, s.Lease())
 			}
 		case <-s.Done():
 			return nil
 		case <-k.ctx.Done():
 			return nil
 		}
+	}
+}
+
+// react handles the change of an ownership key.
+func (k *kv) react(ev *client.Event, lease client.LeaseID) {
+	key := strings.TrimPrefix(string(ev.Kv.Key), k.prefix)
+	switch {
+	case ev.Type == client.EventTypeDelete:
+		k.drop(key, ev.Kv.ModRevision) // others may write the key now
+	case string(ev.Kv.Value) == revoke && client.LeaseID(ev.Kv.Lease) == lease:
+		// The lease decides, not the entry: a read without a response may have taken the key.
+		k.drop(key, ev.Kv.ModRevision)
+		k.ended.Go(func() { k.free(key, ev.Kv.CreateRevision) })
 	}
 }
 
@@ -146,34 +163,41 @@ func (k *kv) forget() {
 	clear(k.owned)
 }
 
-// give frees a key for somebody who wants to write it.
-func (k *kv) give(key string) {
+// drop stops serving a key whose ownership has begun before a revision. It returns the create
+// revision of the ownership key, or 0 if it has dropped no key.
+func (k *kv) drop(key string, before int64) (rev int64) {
 	k.mu.Lock()
+	defer k.mu.Unlock()
 	e := k.owned[key]
 	if e == nil {
-		k.mu.Unlock()
-		return
+		return 0
 	}
-	if e.revoked = true; e.rev == 0 { // the read that takes it will free it
-		k.mu.Unlock()
-		return
+	e.endedAt = max(e.endedAt, before)
+	if e.rev == 0 || e.rev >= before { // with 0, the read that takes the key looks at endedAt
+		return 0
 	}
 	delete(k.owned, key)
 	if len(k.rests) >= mostRests {
 		clear(k.rests)
 	}
 	k.rests[key] = time.Now()
-	k.mu.Unlock()
-	k.ended.Go(func() { k.free(key, e.rev) })
+	return e.rev
 }
 
-// free deletes an ownership key, and repeats that until there is an answer.
+// give frees a key for somebody who wants to write it.
+func (k *kv) give(key string) {
+	if rev := k.drop(key, math.MaxInt64); rev > 0 {
+		k.ended.Go(func() { k.free(key, rev) })
+	}
+}
+
+// free deletes an ownership key, and repeats that after each error that may pass.
 func (k *kv) free(key string, rev int64) {
 	name := k.prefix + key
 	for k.ctx.Err() == nil {
 		_, err := k.KV.Txn(k.ctx).If(client.Compare(client.CreateRevision(name), "=", rev)).
 			Then(client.OpDelete(name)).Commit()
-		if err == nil || !client.OutcomeUnknown(err) {
+		if !session.Transient(k.c, err) {
 			return
 		}
 		select {
@@ -258,50 +282,53 @@ func (k *kv) read(ctx context.Context, key string) (*client.GetResponse, error) 
 	if rev > 0 {
 		take = client.OpGet(name) // it is ours already
 	}
-	resp, err := k.KV.Txn(ctx).If(client.Compare(client.CreateRevision(name), "=", rev)).
-		Then(take, client.OpGet(key)).Else(client.OpGet(key)).Commit()
+	resp, err := k.KV.Txn(ctx).
+		If(client.Compare(client.CreateRevision(name), "=", rev),
+			client.Compare(client.LeaseValue(key), "=", client.NoLease)).
+		Then(take, client.OpGet(key)).Else(client.OpGet(name), client.OpGet(key)).Commit()
+	if err != nil {
+		k.abort(key, e)
+		if client.OutcomeUnknown(err) && ctx.Err() == nil {
+			return k.KV.Get(ctx, key) // the caller has only asked for a read
+		}
+		return nil, err
+	}
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err != nil || !resp.Succeeded {
-		if k.owned[key] == e {
-			delete(k.owned, key)
-		}
-		if err != nil {
-			if client.OutcomeUnknown(err) { // it may be ours: nobody must wait for it
-				k.ended.Go(func() { k.freeUnknown(name, lease) })
-			}
-			return nil, err
-		}
-		return whole(resp, 0), nil
-	}
+	current := k.owned[key] == e
+	value := whole(resp, 1)
 	if rev == 0 {
 		rev = resp.Header.Revision
 	}
-	value := whole(resp, 1)
-	if k.owned[key] != e || e.revoked {
+	if resp.Succeeded && current && e.endedAt <= rev {
+		e.rev = rev
+		if e.writes == writes { // otherwise the value may be old
+			e.value = value
+		}
+		return clone(value), nil
+	}
+
+	// This client does not serve the key, so nobody must wait for it.
+	if current {
 		delete(k.owned, key)
+	}
+	if resp.Succeeded {
 		k.ended.Go(func() { k.free(key, rev) })
-		return value, nil
+	} else if owner := whole(resp, 0).Kvs; current && len(owner) > 0 &&
+		client.LeaseID(owner[0].Lease) == lease {
+		k.ended.Go(func() { k.free(key, owner[0].CreateRevision) })
 	}
-	if e.rev = rev; e.writes == writes { // otherwise the value may be old
-		e.value = value
-	}
-	return clone(value), nil
+	return value, nil
 }
 
-// freeUnknown deletes an ownership key of this client whose create revision is not known.
-func (k *kv) freeUnknown(name string, lease client.LeaseID) {
-	for k.ctx.Err() == nil {
-		_, err := k.KV.Txn(k.ctx).If(client.Compare(client.LeaseValue(name), "=", lease)).
-			Then(client.OpDelete(name)).Commit()
-		if err == nil || !client.OutcomeUnknown(err) {
-			return
-		}
-		select {
-		case <-time.After(retry / 10):
-		case <-k.ctx.Done():
-		}
+// abort removes the entry of a read that has failed to take a key. If the key is ours all the same,
+// the next read frees it, and so does the request of a writer.
+func (k *kv) abort(key string, e *entry) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.owned[key] == e && e.rev == 0 {
+		delete(k.owned, key)
 	}
 }
 
