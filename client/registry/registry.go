@@ -32,7 +32,8 @@ type Service struct {
 
 // Instance is one instance of a service.
 type Instance struct {
-	Addr string // host:port
+	// Addr is host:port. Register fills in the host of an address such as ":8080".
+	Addr string
 	// Metadata is anything that can be written as JSON.
 	Metadata any
 }
@@ -59,10 +60,18 @@ const (
 // Register announces an instance until Close, or until the process dies. If its key is deleted or
 // its lease is lost, it registers again. ctx limits only the first registration.
 //
+// Nobody can call a listen address such as ":8080", "0.0.0.0:8080" or "[::]:8080". For those,
+// Register announces the IP address from which this process reaches the cluster. If that is a
+// loopback address, it takes one of the first network interface. Registration.Addr has the result.
+//
 // An operator drains the instance with the key NAME/ADDRESS/drained. While that key exists, the
 // instance is not announced, also after a restart of the process.
 func (s Service) Register(ctx context.Context, in Instance) (*Registration, error) {
 	session.Warn(s.Client, "service", s.Name, s.TTL)
+	var err error
+	if in.Addr, err = reachableAddr(ctx, s.Client, in.Addr); err != nil {
+		return nil, err
+	}
 	r := &Registration{service: s, in: in}
 	current, err := r.register(ctx)
 	if err != nil {
@@ -72,6 +81,9 @@ func (s Service) Register(ctx context.Context, in Instance) (*Registration, erro
 	r.ended.Go(func() { r.stay(current) })
 	return r, nil
 }
+
+// Addr returns the address that callers get.
+func (r *Registration) Addr() string { return r.in.Addr }
 
 func (r *Registration) register(ctx context.Context) (*concurrency.Session, error) {
 	m, err := endpoints.NewManager(r.service.Client, r.service.Name)
