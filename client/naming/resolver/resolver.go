@@ -1,10 +1,15 @@
 // Package resolver lets gRPC find the instances of a service by its name. The target etcd:///shop
 // stands for the endpoints that package endpoints has registered for the service "shop".
+//
+// While a service has no instance, calls fail with the code Unavailable. With grpc.WaitForReady,
+// they wait for one. The error names the service, and so does a warning in the log of the client.
+// The policy round_robin has its own text once it has had an instance: "no children to pick from".
 package resolver
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -19,8 +24,13 @@ import (
 	"github.com/cairn-kv/cairn/client/naming/endpoints"
 )
 
-// retry is the pause after a list of endpoints could not be read.
-const retry = time.Second
+const (
+	// retry is the pause after a list of endpoints could not be read.
+	retry = time.Second
+	// firstInstanceWait is how long the first calls wait if the service has no instance. A program
+	// may start a server and its caller at the same moment.
+	firstInstanceWait = 500 * time.Millisecond
+)
 
 type builder struct{ c *client.Client }
 
@@ -41,11 +51,12 @@ func (b builder) Build(
 	if service == "" {
 		service = target.URL.Opaque
 	}
-	m, err := endpoints.NewManager(b.c, strings.TrimPrefix(service, "/"))
+	service = strings.TrimPrefix(service, "/")
+	m, err := endpoints.NewManager(b.c, service)
 	if err != nil {
 		return nil, err
 	}
-	r := &following{m: m, cc: cc}
+	r := &following{c: b.c, service: service, m: m, cc: cc}
 	r.ctx, r.cancel = context.WithCancel(b.c.Ctx())
 	r.done.Go(r.run)
 	return r, nil
@@ -53,11 +64,15 @@ func (b builder) Build(
 
 // following keeps one connection of gRPC informed.
 type following struct {
-	m      endpoints.Manager
-	cc     resolver.ClientConn
-	ctx    context.Context
-	cancel context.CancelFunc
-	done   sync.WaitGroup
+	c       *client.Client
+	service string
+	m       endpoints.Manager
+	cc      resolver.ClientConn
+	ctx     context.Context
+	cancel  context.CancelFunc
+	done    sync.WaitGroup
+
+	hasInstances bool // in the last state that gRPC has got
 }
 
 func (r *following) ResolveNow(resolver.ResolveNowOptions) {}
@@ -88,17 +103,42 @@ func (r *following) follow() error {
 		return err
 	}
 	all := endpoints.Key2EndpointMap{}
-	for updates := range changes {
-		for _, u := range updates {
-			if u.Op == endpoints.Delete {
-				delete(all, u.Key)
-			} else {
-				all[u.Key] = u.Endpoint
+	noFirstList := time.After(firstInstanceWait) // the channel sends no empty list
+	for {
+		select {
+		case updates, open := <-changes:
+			if !open {
+				return errors.New("the watch for the endpoints has ended")
+			}
+			noFirstList = nil
+			for _, u := range updates {
+				if u.Op == endpoints.Delete {
+					delete(all, u.Key)
+				} else {
+					all[u.Key] = u.Endpoint
+				}
+			}
+		case <-noFirstList:
+			if len(changes) > 0 {
+				continue // this process was paused, and the list is there
 			}
 		}
+		r.publish(all)
+	}
+}
+
+// publish gives gRPC the instances, or the reason why calls fail.
+func (r *following) publish(all endpoints.Key2EndpointMap) {
+	// Without a first state, gRPC has no policy yet that would replace the text of the error.
+	if len(all) > 0 || r.hasInstances {
 		_ = r.cc.UpdateState(state(all)) // an error asks for another resolution, and none is newer
 	}
-	return errors.New("the watch for the endpoints has ended")
+	r.hasInstances = len(all) > 0
+	if !r.hasInstances {
+		err := fmt.Errorf("no instance of the service %q is registered", r.service)
+		r.c.GetLogger().Warn(err.Error())
+		r.cc.ReportError(err)
+	}
 }
 
 // metadataKey is the key of Metadata in the attributes of an address.

@@ -1,0 +1,110 @@
+package resolver_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/naming/resolver"
+	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/fakekv"
+	"github.com/cairn-kv/cairn/test/memnet"
+)
+
+const noInstance = `no instance of the service "shop" is registered`
+
+// shopCaller calls the service shop, whose one server runs but is not registered yet.
+type shopCaller struct {
+	t    *testing.T
+	c    *client.Client
+	conn *grpc.ClientConn
+	addr string
+	logs *observer.ObservedLogs
+}
+
+func newShopCaller(t *testing.T, policy string) *shopCaller {
+	inMemory := grpc.WithContextDialer(memnet.Dial)
+	core, logs := observer.New(zap.WarnLevel)
+	c, err := client.New(client.Config{Endpoints: []string{fakekv.StartOn(t, memnet.Listen).Addr},
+		Logger: zap.New(core), DialOptions: []grpc.DialOption{inMemory}})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+
+	l, err := memnet.Listen("tcp", ports.Free(t))
+	require.NoError(t, err)
+	server := grpc.NewServer()
+	healthpb.RegisterHealthServer(server, health.NewServer())
+	go func() { _ = server.Serve(l) }()
+	t.Cleanup(server.Stop)
+
+	builder, err := resolver.NewBuilder(c)
+	require.NoError(t, err)
+	conn, err := grpc.NewClient("etcd:///shop", grpc.WithResolvers(builder), inMemory,
+		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"`+policy+`": {}}]}`))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	return &shopCaller{t, c, conn, l.Addr().String(), logs}
+}
+
+func (s *shopCaller) call(opts ...grpc.CallOption) error {
+	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
+	defer cancel()
+	_, err := healthpb.NewHealthClient(s.conn).Check(ctx, &healthpb.HealthCheckRequest{}, opts...)
+	return err
+}
+
+func (s *shopCaller) registerAfter(pause time.Duration) {
+	time.AfterFunc(pause, func() {
+		if _, err := s.c.Put(s.t.Context(), "shop/a", `{"Addr":"`+s.addr+`"}`); err != nil {
+			s.t.Error(err)
+		}
+	})
+}
+
+func TestACallToAServiceWithoutInstancesSaysSo(t *testing.T) {
+	for policy, afterTheLast := range map[string]string{
+		"pick_first": noInstance, "round_robin": "no children to pick from",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newShopCaller(t, policy)
+			err := s.call()
+			require.Equal(t, codes.Unavailable, status.Code(err))
+			require.ErrorContains(t, err, noInstance)
+			err = s.call(grpc.WaitForReady(true))
+			require.Equal(t, codes.DeadlineExceeded, status.Code(err))
+			require.ErrorContains(t, err, noInstance)
+
+			s.registerAfter(5 * time.Second)
+			require.NoError(t, s.call(grpc.WaitForReady(true)))
+			_, err = s.c.Delete(t.Context(), "shop/a")
+			require.NoError(t, err)
+			synctest.Wait()
+			require.ErrorContains(t, s.call(), afterTheLast)
+			require.Equal(t, 2, s.logs.FilterMessage(noInstance).Len())
+
+			s.registerAfter(5 * time.Second)
+			require.NoError(t, s.call(grpc.WaitForReady(true)))
+		})
+	}
+}
+
+func TestTheFirstCallWaitsForAServerThatStartsWithIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShopCaller(t, "round_robin")
+		s.registerAfter(100 * time.Millisecond)
+		require.NoError(t, s.call())
+	})
+}
