@@ -1,5 +1,6 @@
 // Package queue hands out tasks to processes. A task stays in the queue until somebody has done it:
 // if a process dies, another one gets its task. A process gives a failed task back with Release.
+// Task.Attempts lets it give up a task that fails each time, or that kills its workers.
 //
 // The items are those of recipe.Queue. But that one does not know who works on an item, so do not
 // take items with both.
@@ -12,6 +13,7 @@ import (
 	"fmt"
 	"iter"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -46,14 +48,19 @@ type Queue struct {
 type Task struct {
 	ID    string
 	Value string
+	// Attempts is how often workers have got this task, including this time. It also counts the
+	// workers that have died, so look at it before the work. Workers of cairn 0.8.0 and earlier do
+	// not count.
+	Attempts int
 	// Failures is how often workers have called Release for this task. Any other write to its key
 	// counts, too. The death of a worker does not.
 	Failures int
 
-	q     Queue
-	key   string
-	guard client.Cmp // holds while the task is ours
-	claim string
+	q       Queue
+	key     string
+	guard   client.Cmp // holds while the task is ours
+	claim   string
+	counter string // the key that stores Attempts
 }
 
 // Add adds a task.
@@ -143,17 +150,17 @@ func (q Queue) takeIfFree(ctx context.Context, lease client.LeaseID) (_ *Task, r
 	for from, limit := prefix, firstTasks; ; {
 		resp, err := paging.Read(int64(limit), func(limit int64) (*client.TxnResponse, error) {
 			return q.Client.Txn(ctx).Then(client.OpGet(from, toEnd, client.WithLimit(limit)),
-				client.OpGet(q.Name+claims, client.WithPrefix(), client.WithKeysOnly())).Commit()
+				client.OpGet(q.Name+claims, client.WithPrefix())).Commit()
 		})
 		if err != nil {
 			return nil, 0, err
 		}
-		taken := map[string]bool{}
-		for _, kv := range resp.Responses[1].GetResponseRange().Kvs {
-			taken[strings.TrimPrefix(string(kv.Key), q.Name+claims)] = true
-		}
+		taken, counters := q.splitClaims(resp.Responses[1].GetResponseRange().Kvs)
 		rev, limit = cmp.Or(rev, resp.Header.Revision), len(taken)+firstTasks
 		page := resp.Responses[0].GetResponseRange()
+		if err := q.deleteCounters(ctx, orphans(counters, prefix, from, page)); err != nil {
+			return nil, 0, err
+		}
 		for _, kv := range page.Kvs {
 			id := strings.TrimPrefix(string(kv.Key), prefix)
 			from = string(kv.Key) + "\x00"
@@ -161,8 +168,10 @@ func (q Queue) takeIfFree(ctx context.Context, lease client.LeaseID) (_ *Task, r
 				from = prefix + nestedTask.ReplaceAllString(id, "/:") // after all digits
 			} else if !taken[id] {
 				t := &Task{ID: id, Value: string(kv.Value), q: q, key: string(kv.Key),
-					claim: q.Name + claims + id, Failures: int(kv.Version) - 1}
-				if t, err = t.tryClaim(ctx, lease); t != nil || err != nil {
+					Attempts: attempts(kv, counters[id]) + 1, Failures: int(kv.Version) - 1,
+					claim: q.Name + claims + id, counter: q.counterKey(id)}
+				t, err = t.tryClaim(ctx, lease, kv.ModRevision, counters[id].GetModRevision())
+				if t != nil || err != nil {
 					return t, 0, err
 				}
 			}
@@ -173,14 +182,19 @@ func (q Queue) takeIfFree(ctx context.Context, lease client.LeaseID) (_ *Task, r
 	}
 }
 
-// tryClaim returns t, or nil if another worker was faster. An attempt without a response may have
-// made the claim, so the lease of the claim decides.
-func (t *Task) tryClaim(ctx context.Context, lease client.LeaseID) (*Task, error) {
+// tryClaim returns t, or nil if another worker was faster. The revisions are those of the task and
+// its counter, as they were read. A request without a response may have made the claim, so the
+// lease of the claim decides.
+func (t *Task) tryClaim(
+	ctx context.Context, lease client.LeaseID, taskRev, counterRev int64,
+) (*Task, error) {
 	for {
 		resp, err := t.q.Client.Txn(ctx).
-			If(client.Compare(client.Version(t.key), "=", t.Failures+1),
+			If(client.Compare(client.ModRevision(t.key), "=", taskRev),
+				client.Compare(client.ModRevision(t.counter), "=", counterRev),
 				client.Compare(client.Version(t.claim), "=", 0)).
-			Then(client.OpPut(t.claim, "", client.WithLease(lease))).
+			Then(client.OpPut(t.claim, "", client.WithLease(lease)),
+				client.OpPut(t.counter, strconv.Itoa(t.Attempts))).
 			Else(client.OpGet(t.claim)).Commit()
 		if t.q.pauseAfter(ctx, err) {
 			continue
@@ -227,7 +241,11 @@ func (q Queue) awaitChange(ctx context.Context, rev int64) error {
 // is ErrTaken.
 func (t *Task) Done(ctx context.Context, ops ...client.Op) error {
 	ops = append([]client.Op{client.OpDelete(t.key), client.OpDelete(t.claim)}, ops...)
-	return t.commit(ctx, ops...)
+	err := t.commit(ctx, append(ops, client.OpDelete(t.counter))...)
+	if errors.Is(err, rpctypes.ErrTooManyOps) { // ops may fit without the counter
+		return t.commit(ctx, ops...) // the next search for a task deletes the counter
+	}
+	return err
 }
 
 // commit carries out ops if this process still has the task.

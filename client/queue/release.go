@@ -18,16 +18,15 @@ const (
 
 // Release gives back a task that has failed, and does not wait. The workers go on with other tasks.
 // After 2 s, any of them gets this one again, with the same ID. That pause doubles with each
-// failure, up to 5 minutes. To give a task up after some Failures, call Done instead.
+// failure, up to 5 minutes. To give a task up after some Attempts, call Done instead.
 //
 // If this process no longer has the task, nothing happens and the error is ErrTaken. After another
 // error, it may still have it: call Release again, or leave the loop.
 func (t *Task) Release(ctx context.Context) error {
-	// The version of the task counts its failures, so Done has no further key to delete.
-	// An operator may have deleted the task.
+	// The version of the task counts its failures. An operator may have deleted the task.
 	count := client.OpTxn([]client.Cmp{client.Compare(client.Version(t.key), ">", 0)},
 		[]client.Op{client.OpPut(t.key, "", client.WithIgnoreValue(), client.WithIgnoreLease())},
-		nil)
+		[]client.Op{client.OpDelete(t.counter)})
 
 	for doublings := t.Failures; ; doublings++ {
 		// The claim moves to a lease that nobody renews. To each worker, also one without Release,
