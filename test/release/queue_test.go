@@ -1,0 +1,85 @@
+//go:build e2e
+
+package release
+
+import (
+	"iter"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/queue"
+	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
+)
+
+// The old worker is the program of the cookbook of 0.8.0, the last release without Task.Attempts.
+// It fails at "mail to nobody", and gives that task up at its third failure.
+func TestAWorkerOfAnEarlierReleaseSharesAQueue(t *testing.T) {
+	source := t.TempDir()
+	commit, err := Resolve("0.8.0")
+	require.NoError(t, err)
+	require.NoError(t, Extract(commit, source))
+	program := filepath.Join(source, "worker")
+	_, err = output(source, "go", "build", "-buildvcs=false", "-o", program, "./examples/queue")
+	require.NoError(t, err)
+
+	member := process.StartSingle(t)
+	ctx := testtime.Context(t)
+	c, err := client.Connect(ctx, member.Client)
+	require.NoError(t, err)
+	defer func() { _ = c.Close() }()
+	mails := queue.Queue{Client: c, Name: "queues/mails"}
+	nested := queue.Queue{Client: c, Name: "queues/mails/urgent"}
+	take := func(q queue.Queue) (task *queue.Task, leave func()) {
+		next, leave := iter.Pull2(q.Tasks(ctx))
+		task, err, _ := next()
+		require.NoError(t, err)
+		return task, leave
+	}
+	count := func(prefix string) int64 {
+		r, err := c.Get(ctx, prefix, client.WithPrefix(), client.WithCountOnly())
+		require.NoError(t, err)
+		return r.Count
+	}
+
+	require.NoError(t, nested.Add(ctx, "mail of another queue"))
+	_, leave := take(nested)
+	leave()
+	require.NoError(t, mails.Add(ctx, "mail to nobody"))
+	for range 3 {
+		_, leave = take(mails)
+		leave()
+	}
+	held, leave := take(mails)
+	require.Equal(t, 4, held.Attempts)
+
+	// The old worker respects the claim, and takes no counter for a task.
+	old := process.Background(t, program, "-endpoint", member.Client)
+	prints := func(text string) {
+		testtime.Until(t, text, func() bool { return strings.Contains(old.Printed(), text) })
+	}
+	require.NoError(t, mails.Add(ctx, "mail to anna"))
+	prints("done: mail to anna")
+	require.Equal(t, "working on mail to anna\ndone: mail to anna\n", old.Printed())
+
+	// It takes the four deliveries for no failures.
+	leave()
+	prints("given up: mail to nobody")
+	require.Equal(t, 2, strings.Count(old.Printed(), "released: mail to nobody"))
+	old.Kill()
+
+	// Today's worker deletes the counter that the old one has left, and does a task of an old
+	// producer.
+	require.EqualValues(t, 1, count("queues/mails.taken/"))
+	_, err = output(source, program, "-endpoint", member.Client, "mail to bob")
+	require.NoError(t, err)
+	task, leave := take(mails)
+	defer leave()
+	require.Equal(t, []any{"mail to bob", 1}, []any{task.Value, task.Attempts})
+	require.NoError(t, task.Done(ctx))
+	require.Zero(t, count("queues/mails.taken/"))
+}
