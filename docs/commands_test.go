@@ -77,7 +77,7 @@ func TestCommandsOfGuides(t *testing.T) {
 		"guide/concepts.md", "zh/guide/ctl2.md"}
 	recipes, err := filepath.Glob("cookbook/[a-z]*.md") // the Chinese ones have the same commands
 	require.NoError(t, err)
-	require.Len(t, recipes, 9)
+	require.Len(t, recipes, 10)
 	for _, page := range append(guides, recipes...) {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()

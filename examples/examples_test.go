@@ -267,8 +267,9 @@ func TestQueueWithAFailingTask(t *testing.T) {
 		require.NoError(t, run(t, s, "queue", task).cmd.Wait())
 	}
 	worker := run(t, s, "queue")
-	worker.prints("released: mail to nobody")
-	worker.prints("released: mail to nobody")
+	for range 3 {
+		worker.prints("released: mail to nobody")
+	}
 	worker.prints("given up: mail to nobody")
 	failed, err := s.Client().Get(t.Context(), "failed/", client.WithPrefix())
 	require.NoError(t, err)

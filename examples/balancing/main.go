@@ -56,7 +56,7 @@ func serve(ctx context.Context, c *client.Client, addr string) error {
 	s := grpc.NewServer()
 	healthpb.RegisterHealthServer(s, health.NewServer())
 	shop := registry.Service{Client: c, Name: "shop", TTL: 10 * time.Second}
-	me, err := shop.Register(ctx, registry.Instance{Addr: addr})
+	me, err := shop.Register(ctx, registry.Instance{Addr: l.Addr().String()})
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func serve(ctx context.Context, c *client.Client, addr string) error {
 		me.Close() // no new calls
 		s.GracefulStop()
 	})
-	fmt.Println("serving on", addr)
+	fmt.Println("serving on", me.Addr())
 	return s.Serve(l)
 }
 

@@ -47,7 +47,7 @@ func register(ctx context.Context, c *client.Client, addr string) error {
 		return err
 	}
 	defer me.Close() // a clean stop: callers know at once
-	fmt.Println("registered", addr)
+	fmt.Println("registered", me.Addr())
 	<-ctx.Done()
 	return nil
 }

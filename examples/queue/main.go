@@ -43,6 +43,9 @@ func main() {
 // send stands for the real work.
 func send(mail string) error {
 	time.Sleep(time.Second)
+	if mail == "crash" {
+		panic("a bug that only this task meets")
+	}
 	if strings.HasSuffix(mail, "nobody") {
 		return errors.New("no such address")
 	}
@@ -58,22 +61,7 @@ func work(ctx context.Context, mails queue.Queue) error {
 		if err != nil {
 			return err
 		}
-		fmt.Println("working on", task.Value)
-		failure := send(task.Value)
-
-		outcome := "done:"
-		switch {
-		case failure == nil:
-			// The task ends and its result appears in one step, so there is one result.
-			err = task.Done(ctx, client.OpPut("sent/"+task.ID, task.Value))
-		case task.Failures < 2:
-			outcome = "released:"
-			err = task.Release(ctx) // after a pause, any worker gets it again
-		default:
-			outcome = "given up:"
-			err = task.Done(ctx, client.OpPut("failed/"+task.ID, task.Value))
-		}
-
+		outcome, err := handle(ctx, task)
 		if errors.Is(err, queue.ErrTaken) {
 			continue // this process was slow, and has lost the task
 		}
@@ -83,6 +71,19 @@ func work(ctx context.Context, mails queue.Queue) error {
 		fmt.Println(outcome, task.Value)
 	}
 	return nil
+}
+
+func handle(ctx context.Context, task *queue.Task) (outcome string, _ error) {
+	// This check comes before the work, because the task may have killed its earlier workers.
+	if task.Attempts > 3 {
+		return "given up:", task.Done(ctx, client.OpPut("failed/"+task.ID, task.Value))
+	}
+	fmt.Println("working on", task.Value)
+	if err := send(task.Value); err != nil {
+		return "released:", task.Release(ctx) // after a pause, any worker gets it again
+	}
+	// The task ends and its result appears in one step, so there is one result.
+	return "done:", task.Done(ctx, client.OpPut("sent/"+task.ID, task.Value))
 }
 
 // docs:end
