@@ -91,7 +91,8 @@ func TestAttemptsNeedNoFurtherPermission(t *testing.T) {
 		s.ok(s.k.RoleAdd(s.ctx, "worker"))
 		for _, prefix := range []string{"mails/", "mails.taken/"} {
 			s.ok(s.k.RoleGrantPermission(s.ctx, "worker", prefix,
-				clientv3.GetPrefixRangeEnd(prefix), clientv3.PermissionType(clientv3.PermReadWrite)))
+				clientv3.GetPrefixRangeEnd(prefix),
+				clientv3.PermissionType(clientv3.PermReadWrite)))
 		}
 		s.ok(s.k.UserAdd(s.ctx, "ann", "secret"))
 		s.ok(s.k.UserGrantRole(s.ctx, "ann", "worker"))
