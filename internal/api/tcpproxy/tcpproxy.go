@@ -1,23 +1,32 @@
 // Package tcpproxy forwards TCP connections to the members of a cluster. It distributes the
-// connections over the members, and leaves out those that cannot be reached.
+// connections over the members, and leaves out those that cannot be reached or do not serve yet.
 //
-// It does not look at the data: TLS, users and limits are between the client and the member.
+// It looks only at the first byte of a client, which tells TLS from plain text. TLS, users and
+// limits are between the client and the member.
 package tcpproxy
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"os"
 	"sync"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/listener"
 )
 
-// dialWithin limits the time to connect to an endpoint.
-const dialWithin = 5 * time.Second
+const (
+	// dialWithin limits the time to connect to an endpoint.
+	dialWithin = 5 * time.Second
+	// firstByteWithin is how long the proxy waits for a silent client. Then the member decides.
+	firstByteWithin = 10 * time.Second
+	// handshakeRecord is the first byte of a TLS connection.
+	handshakeRecord = 0x16
+)
 
 // Endpoint is the address of a member. Connections go to the endpoints with the lowest priority,
 // in turn, or as often as their weights say if there are any.
@@ -42,16 +51,20 @@ type Proxy struct {
 	cfg    Config
 	ctx    context.Context
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // retryFailed
+	wg     sync.WaitGroup // retryFailed and the probes
 
 	mu     sync.Mutex
 	turn   int
 	failed map[Endpoint]bool
+	probes map[Endpoint]*probe // those that run
+	// witnesses counts the open connections that began when their member was known to serve.
+	witnesses map[Endpoint]int
 }
 
 // New returns a proxy. It tries failed endpoints again in the background.
 func New(cfg Config) *Proxy {
-	p := &Proxy{cfg: cfg, failed: map[Endpoint]bool{}}
+	p := &Proxy{cfg: cfg, failed: map[Endpoint]bool{}, probes: map[Endpoint]*probe{},
+		witnesses: map[Endpoint]int{}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.wg.Go(p.retryFailed)
 	return p
@@ -59,7 +72,9 @@ func New(cfg Config) *Proxy {
 
 // Close ends all connections, and Serve.
 func (p *Proxy) Close() {
+	p.mu.Lock() // no probe begins after this
 	p.cancel()
+	p.mu.Unlock()
 	p.wg.Wait()
 }
 
@@ -99,19 +114,46 @@ func (p *Proxy) Serve(l net.Listener) error {
 // forward connects a client to a member, until one of them ends the connection.
 func (p *Proxy) forward(client net.Conn) {
 	defer client.Close()
-	member := p.dial()
+	defer context.AfterFunc(p.ctx, func() { _ = client.Close() })()
+	first, err := p.firstByte(client)
+	if err != nil {
+		return // such as the TCP check of a load balancer
+	}
+	member := p.choose(len(first) > 0 && first[0] == handshakeRecord)
 	if member == nil {
+		if p.ctx.Err() == nil {
+			p.cfg.Logger.Warn("closing a client connection: no endpoint can be reached")
+		}
 		return
 	}
 	defer member.Close()
-	defer context.AfterFunc(p.ctx, func() {
-		_ = client.Close()
-		_ = member.Close()
-	})()
+	defer context.AfterFunc(p.ctx, func() { _ = member.Close() })()
+
 	var back sync.WaitGroup
-	back.Go(func() { pass(client, member) })
-	pass(member, client)
+	back.Go(func() {
+		defer member.ended()
+		pass(client, member.Conn)
+	})
+	_, _ = member.Write(first) // if it fails, so do the copies
+	pass(member.Conn, client)
 	back.Wait()
+}
+
+// firstByte returns nothing if the client is silent, or if the proxy need not know its protocol.
+func (p *Proxy) firstByte(client net.Conn) ([]byte, error) {
+	if !p.hasChoice() {
+		return nil, nil
+	}
+	err := client.SetReadDeadline(time.Now().Add(firstByteWithin))
+	if err != nil {
+		return nil, err
+	}
+	first := make([]byte, 1)
+	n, err := client.Read(first)
+	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil, err
+	}
+	return first[:n], client.SetReadDeadline(time.Time{})
 }
 
 // pass copies data until the sender ends, and tells the receiver. The receiver may still answer. If
@@ -124,31 +166,6 @@ func pass(to, from net.Conn) {
 	if err != nil {
 		_ = to.Close()
 		_ = from.Close()
-	}
-}
-
-// dial connects to the next endpoint that can be reached. It returns nil if there is none.
-func (p *Proxy) dial() net.Conn {
-	d := net.Dialer{Timeout: dialWithin}
-	tried := map[Endpoint]bool{}
-	for {
-		e, ok := p.next(tried)
-		if !ok {
-			p.cfg.Logger.Warn("closing a client connection: no endpoint can be reached")
-			return nil
-		}
-		tried[e] = true
-		c, err := d.DialContext(p.ctx, "tcp", e.Addr)
-		if p.ctx.Err() != nil {
-			if err == nil {
-				_ = c.Close()
-			}
-			return nil
-		}
-		p.note(e, err)
-		if err == nil {
-			return c
-		}
 	}
 }
 
@@ -235,8 +252,7 @@ func (p *Proxy) retryFailed() {
 }
 
 func (p *Proxy) retry(e Endpoint) {
-	d := net.Dialer{Timeout: dialWithin}
-	c, err := d.DialContext(p.ctx, "tcp", e.Addr)
+	c, err := dialMember(p.ctx, e.Addr)
 	if err == nil {
 		_ = c.Close()
 	}

@@ -24,8 +24,9 @@ func member(t *testing.T, addr, name string) (string, func()) {
 				return
 			}
 			go func() {
+				_, _ = io.WriteString(c, name)
 				b, _ := io.ReadAll(c) // the client ends its half first
-				_, _ = io.WriteString(c, name+string(b))
+				_, _ = c.Write(b)
 				_ = c.Close()
 			}()
 		}
