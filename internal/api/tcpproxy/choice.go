@@ -18,10 +18,10 @@ func dialMember(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
-// choose connects to the next endpoint that serves. If none does, it takes one that is starting:
-// the client can wait there, or ask for the reason. It returns nil if no endpoint can be reached.
+// choose connects to the next endpoint that serves. If none does, it takes the best other one: the
+// client can wait there, or ask for the reason. It returns nil if no endpoint can be reached.
 func (p *Proxy) choose(secure bool) *link {
-	var starting []Endpoint
+	var passed []Endpoint
 	probes := map[Endpoint]*probe{}
 	tried := map[Endpoint]bool{}
 	for e, ok := p.next(tried); ok; e, ok = p.next(tried) {
@@ -29,11 +29,8 @@ func (p *Proxy) choose(secure bool) *link {
 		asked := p.probeIfUnknown(e, secure)
 		if asked != nil {
 			<-asked.decided
-			if asked.silent() {
-				starting, probes[e] = append(starting, e), asked
-				continue
-			}
-			if asked.err != nil {
+			if asked.readiness() != serves {
+				passed, probes[e] = append(passed, e), asked
 				continue
 			}
 		}
@@ -43,17 +40,14 @@ func (p *Proxy) choose(secure bool) *link {
 	}
 
 	// A member that is only slow may have answered meanwhile.
-	for _, e := range starting {
-		if probes[e].silent() {
-			continue
-		}
-		if l := p.connect(e, true); l != nil {
-			return l
-		}
-	}
-	for _, e := range starting {
-		if l := p.connect(e, false); l != nil {
-			return l
+	for _, wanted := range []readiness{serves, starting, noGRPC} {
+		for _, e := range passed {
+			if probes[e].readiness() > wanted {
+				continue
+			}
+			if l := p.connect(e, wanted == serves); l != nil {
+				return l
+			}
 		}
 	}
 	return nil
@@ -85,22 +79,23 @@ func (p *Proxy) runProbe(asked *probe, e Endpoint, secure bool) {
 	defer decide()
 	defer close(asked.ended)
 
-	asked.err = askMember(p.ctx, e.Addr, secure, func() {
+	var err error
+	asked.result, err = askMember(p.ctx, e.Addr, secure, func() {
 		p.cfg.Logger.Info("endpoint does not serve yet, so clients go to the others",
 			"address", e.Addr)
 		decide()
 	})
 	if p.ctx.Err() == nil {
-		p.note(e, asked.err)
+		p.note(e, err)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.probes, e)
 }
 
-// connect returns nil if the endpoint cannot be reached. If the member is known to serve, the
-// connection is a witness of that for as long as it is open.
-func (p *Proxy) connect(e Endpoint, serves bool) *link {
+// connect returns nil if the endpoint cannot be reached. A connection to a member that is known to
+// serve is a witness of that, for as long as it is open.
+func (p *Proxy) connect(e Endpoint, isWitness bool) *link {
 	member, err := dialMember(p.ctx, e.Addr)
 	if p.ctx.Err() == nil {
 		p.note(e, err)
@@ -108,7 +103,7 @@ func (p *Proxy) connect(e Endpoint, serves bool) *link {
 	if err != nil {
 		return nil
 	}
-	if !serves {
+	if !isWitness {
 		return &link{member, func() {}}
 	}
 

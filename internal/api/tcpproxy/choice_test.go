@@ -21,10 +21,11 @@ import (
 // startingMember says its name to each client. Like a real member, it keeps a probe waiting until
 // it serves, and answers other clients at once.
 type startingMember struct {
-	addr   string
-	serve  func()
-	stop   func()
-	probes atomic.Int32
+	addr    string
+	serve   func()
+	stop    func()
+	probes  atomic.Int32
+	isSpare atomic.Bool // it answers a probe, but not as a server of gRPC does
 }
 
 func launch(t *testing.T, addr, name string, secure bool) *startingMember {
@@ -50,6 +51,9 @@ func launch(t *testing.T, addr, name string, secure bool) *startingMember {
 				case <-serves:
 				case <-stopped:
 					return
+				}
+				if !m.isSpare.Load() {
+					_, _ = c.Write([]byte{map[bool]byte{true: handshakeRecord}[secure]})
 				}
 			}
 		}
@@ -164,5 +168,24 @@ func TestAStartingMemberIsTheLastResort(t *testing.T) {
 		name, _ := reach(t, addr, secure)
 		require.Equal(t, "b", name)
 		require.Zero(t, witnessesOf(p, b), "the next client must not take it for serving")
+	})
+}
+
+func TestASpareGetsNoClient(t *testing.T) {
+	forBothProtocols(t, func(t *testing.T, secure bool, a, b *startingMember, addr string,
+		_ *Proxy) {
+		b.isSpare.Store(true)
+		b.serve()
+		for _, then := range []func(){func() {}, a.serve} {
+			then()
+			for range 4 {
+				name, _ := reach(t, addr, secure)
+				require.Equal(t, "a", name, "even a starting member is better")
+			}
+		}
+
+		a.stop()
+		name, _ := reach(t, addr, secure)
+		require.Equal(t, "b", name, "it may serve HTTP")
 	})
 }

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
+	"os"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -19,48 +21,67 @@ import (
 // endpoint. The probe itself goes on, so a member is used again as soon as it serves.
 const answerWithin = 500 * time.Millisecond
 
+// readiness is what a probe has found out. The better value is the lower one.
+type readiness int
+
+const (
+	serves      readiness = iota
+	starting              // it has not answered yet
+	noGRPC                // such as a spare, or a port for HTTP only
+	unreachable           // it accepts no connection
+)
+
 // probe asks whether one endpoint serves. All clients that come meanwhile share it.
 type probe struct {
 	// decided is closed when the probe has ended, or has been silent for answerWithin.
 	decided chan struct{}
 	ended   chan struct{}
-	err     error // why the endpoint cannot be reached; read it after ended
+	result  readiness // read it after ended
 }
 
-// silent reports whether the endpoint has still not answered.
-func (p *probe) silent() bool {
+// readiness returns what the probe knows now.
+func (p *probe) readiness() readiness {
 	select {
 	case <-p.ended:
-		return false
+		return p.result
 	default:
-		return true
+		return starting
 	}
 }
 
-// askMember returns when the member has answered, or has closed the connection. It calls silent if that
-// takes longer than answerWithin. The error tells that no connection could be made.
-func askMember(ctx context.Context, addr string, secure bool, silent func()) error {
+// askMember returns when the member has answered, or has closed the connection. It calls silent if
+// that takes longer than answerWithin. The error tells why the member is unreachable.
+func askMember(ctx context.Context, addr string, secure bool, silent func()) (readiness, error) {
 	member, err := dialMember(ctx, addr)
 	if err != nil {
-		return err
+		return unreachable, err
 	}
 	defer func() { _ = member.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = member.Close() })()
 
-	// A server that closes the connection is not starting. The client's own attempt finds out more.
+	// If one of these calls fails, so does the last read.
 	_, _ = member.Write(greeting(secure))
-	first := make([]byte, 1)
 	_ = member.SetReadDeadline(time.Now().Add(answerWithin))
+	first := make([]byte, 1)
 	_, err = member.Read(first)
-	if timeout, ok := err.(net.Error); ok && timeout.Timeout() {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
 		silent()
 		_ = member.SetReadDeadline(time.Time{})
 		_, err = member.Read(first)
 	}
-	if err == nil {
-		leaveQuietly(member)
+	if err != nil {
+		return noGRPC, nil
 	}
-	return nil
+
+	leaveQuietly(member)
+	want := byte(0) // the settings of HTTP/2 begin with their length, in three bytes
+	if secure {
+		want = handshakeRecord // a refusal is a record of another kind
+	}
+	if first[0] != want {
+		return noGRPC, nil
+	}
+	return serves, nil
 }
 
 // leaveQuietly lets the member read the end of the connection. With unread bytes, Close would send

@@ -210,7 +210,9 @@ func (p *Proxy) next(tried map[Endpoint]bool) (Endpoint, bool) {
 		case weights > 0:
 			return weighted(best, rand.IntN(weights)), true
 		case len(best) > 0:
-			p.turn++
+			if len(tried) == 0 { // each client takes one turn, however many endpoints it tries
+				p.turn++
+			}
 			return best[p.turn%len(best)], true
 		}
 	}
