@@ -49,6 +49,7 @@ func carryOut(t *testing.T, p plan) record {
 	}
 	r.keepOldPassword()
 	checkCaches := r.keepCaches()
+	checkLastingKey := r.keepReadingLastingKey()
 	time.Sleep(3 * time.Second)
 	for _, f := range p.faults {
 		r.suffer(f)
@@ -57,6 +58,7 @@ func carryOut(t *testing.T, p plan) record {
 	stop()
 	r.working.Wait()
 	checkCaches()
+	checkLastingKey()
 	r.checkData()
 	r.checkTimes()
 	r.misreadLastPut()
