@@ -158,6 +158,12 @@ yardsticks() { # the comparisons with the versions of etcd that most users have
 	done
 }
 
+procedures() { # restarts and replacements under the clients and proxies of other projects
+	need iproute2 nginx haproxy python3-grpcio
+	go build -C compat/frameworks -o "$work/gozero" ./cmd/gozero
+	GOZERO_PROGRAM=$work/gozero go test -C compat -v ./states -run Procedures -long
+}
+
 sick() {
 	go build -C compat -o "$work/etcdctl" go.etcd.io/etcd/etcdctl/v3
 	ETCDCTL_PROGRAM=$work/etcdctl test/e2e/sick/run.sh

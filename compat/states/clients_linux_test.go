@@ -20,6 +20,7 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
@@ -52,8 +53,9 @@ func newGoClient(t *testing.T, addrs ...string) caller {
 	return func(ctx context.Context, k callKind) error { return k.inGo(ctx, c) }
 }
 
-// newRoundRobin acts as jetcd does with writes: it uses all endpoints, and repeats no call.
-func newRoundRobin(t *testing.T, addrs ...string) caller {
+// dialRoundRobin acts as jetcd does with writes: it uses all endpoints, and repeats no call.
+func dialRoundRobin(t *testing.T, transport credentials.TransportCredentials,
+	addrs ...string) *grpc.ClientConn {
 	var state resolver.State
 	for _, addr := range addrs {
 		state.Addresses = append(state.Addresses, resolver.Address{Addr: addr})
@@ -61,11 +63,15 @@ func newRoundRobin(t *testing.T, addrs ...string) caller {
 	members := manual.NewBuilderWithScheme("members")
 	members.InitialState(state)
 	conn, err := grpc.NewClient("members:///all", grpc.WithResolvers(members), reconnectSoon,
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithTransportCredentials(transport),
 		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig":[{"round_robin":{}}]}`))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
 
+func newRoundRobin(t *testing.T, addrs ...string) caller {
+	conn := dialRoundRobin(t, insecure.NewCredentials(), addrs...)
 	return func(ctx context.Context, k callKind) error {
 		desc := &grpc.StreamDesc{ClientStreams: k.duplex, ServerStreams: k.duplex}
 		stream, err := conn.NewStream(ctx, desc, k.method)
