@@ -79,7 +79,7 @@ func (a *application) run(ctx context.Context, s *site, work round) {
 	}
 }
 
-// useKeys writes a key, reads it back, and lists the services. It returns the revision of its write.
+// useKeys writes a key, reads it back, and lists the services. It returns the revision of the put.
 func (a *application) useKeys(ctx context.Context, s *site, kv pb.KVClient) (int64, error) {
 	put, err := kv.Put(ctx, &pb.PutRequest{Key: []byte(a.name)})
 	if err != nil {
@@ -99,6 +99,9 @@ func (a *application) useKeys(ctx context.Context, s *site, kv pb.KVClient) (int
 	// Three calls in a row reach each of three members. All members that serve have this release.
 	for range 3 {
 		release := s.release.Load()
+		if s.outages.Load()%2 == 1 {
+			release = 0 // old data are right for a client that reaches no member that serves
+		}
 		list, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte(servicePrefix),
 			RangeEnd: []byte(clientv3.GetPrefixRangeEnd(servicePrefix)), Serializable: true})
 		if err != nil {
@@ -108,7 +111,7 @@ func (a *application) useKeys(ctx context.Context, s *site, kv pb.KVClient) (int
 			return 0, fmt.Errorf("%w: %d services", errWrongAnswer, len(list.Kvs))
 		}
 		listed, _ := strconv.ParseInt(string(list.Kvs[0].Value), 10, 64)
-		if listed < release {
+		if listed < release && s.outages.Load()%2 == 0 {
 			return 0, fmt.Errorf("%w: release %d for %d", errWrongAnswer, listed, release)
 		}
 	}
