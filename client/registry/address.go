@@ -83,12 +83,15 @@ func sourceIP(ctx context.Context, c *client.Client) (netip.Addr, error) {
 	return local.Addr().Unmap(), nil
 }
 
-// interfaceIPs returns the addresses of the network interfaces that work, in the system's order.
-// It leaves out what it cannot read.
+// interfaceIPs returns the addresses of the network interfaces in the system's order, and leaves
+// out what it cannot read. Those without a link come last: the link may come after the program.
 func interfaceIPs() (ips []netip.Addr) {
 	interfaces, _ := net.Interfaces()
+	slices.SortStableFunc(interfaces, func(a, b net.Interface) int {
+		return cmp.Compare(b.Flags&net.FlagRunning, a.Flags&net.FlagRunning)
+	})
 	for _, in := range interfaces {
-		if in.Flags&net.FlagRunning == 0 || in.Flags&net.FlagLoopback != 0 {
+		if in.Flags&net.FlagUp == 0 || in.Flags&net.FlagLoopback != 0 {
 			continue
 		}
 		addrs, _ := in.Addrs()
