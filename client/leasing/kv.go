@@ -52,13 +52,14 @@ type kv struct {
 	mu      sync.Mutex
 	session *concurrency.Session // nil while there is none
 	owned   map[string]*entry
+	newest  *pb.ResponseHeader   // of the values: all of them still hold at its revision
 	rests   map[string]time.Time // keys that were revoked, and when
 }
 
 // entry is a key that this client owns, or is about to own. kv.mu guards it.
 type entry struct {
 	rev     int64               // create revision of the ownership key, 0 before it exists
-	value   *client.GetResponse // nil if the key has to be read again
+	value   *client.GetResponse // nil during a write, and if the key has to be read again
 	writers int                 // writes of this client that are under way
 	writes  int                 // writes of this client that have begun so far
 	endedAt int64               // an ownership that has begun before this revision has ended
@@ -160,6 +161,7 @@ func (k *kv) forget() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.session = nil
+	k.newest = nil
 	clear(k.owned)
 }
 
@@ -231,24 +233,55 @@ func (k *kv) Delete(
 func (k *kv) Txn(ctx context.Context) client.Txn { return client.NewTxn(ctx, k.Do) }
 
 func (k *kv) Do(ctx context.Context, op client.Op) (client.OpResponse, error) {
+	if r, ok := k.fromMemory(op); ok {
+		return r, nil
+	}
 	switch {
-	case op.IsGet() && single(op):
-		resp, err := k.read(ctx, string(op.KeyBytes()))
-		if err != nil {
-			return client.OpResponse{}, err
-		}
-		return resp.OpResponse(), nil
-	case op.IsGet():
+	case !op.IsGet():
+		return k.write(ctx, op)
+	case !single(op), op.IsSerializable(): // to take a key needs a quorum, and such a read does not
 		return k.KV.Do(ctx, op)
 	}
-	return k.write(ctx, op)
+	value, err := k.read(ctx, string(op.KeyBytes()))
+	if err != nil {
+		return client.OpResponse{}, err
+	}
+	return withOptions(value, op).OpResponse(), nil
 }
 
-// single reports whether a read wants the present value of one key, and nothing else.
-func single(op client.Op) bool {
-	return len(op.RangeBytes()) == 0 && op.Rev() == 0 && !op.IsKeysOnly() && !op.IsCountOnly() &&
-		op.MinModRev() == 0 && op.MaxModRev() == 0 && op.MinCreateRev() == 0 &&
-		op.MaxCreateRev() == 0 && !op.IsSortSet() && len(op.KeyBytes()) > 0
+// fromMemory answers a read, or a transaction that only reads, if this client has all its keys.
+func (k *kv) fromMemory(op client.Op) (_ client.OpResponse, ok bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !k.mayServe() {
+		return client.OpResponse{}, false
+	}
+	if value := k.cached(string(op.KeyBytes())); value != nil && single(op) {
+		return withOptions(value, op).OpResponse(), true
+	}
+	if op.IsTxn() && k.newest != nil {
+		if resp := memory(k.cached).run(op); resp != nil {
+			resp.Header = proto.CloneOf(k.newest)
+			return (*client.TxnResponse)(resp).OpResponse(), true
+		}
+	}
+	return client.OpResponse{}, false
+}
+
+// keep stores the value of a key, which may be nil. The caller holds k.mu.
+func (k *kv) keep(e *entry, value *client.GetResponse) {
+	e.value = value
+	if value != nil && value.Header.GetRevision() > k.newest.GetRevision() {
+		k.newest = value.Header
+	}
+}
+
+// cached returns nil if only the server knows the value of a key. The caller holds k.mu.
+func (k *kv) cached(key string) *client.GetResponse {
+	if e := k.owned[key]; e != nil {
+		return e.value
+	}
+	return nil
 }
 
 // mayServe reports whether the lease certainly lives. The caller holds k.mu.
@@ -256,7 +289,7 @@ func (k *kv) mayServe() bool {
 	return k.session != nil && time.Now().Before(k.session.ValidUntil())
 }
 
-// read returns the value of a key, from memory if this client owns it.
+// read returns the value of a key, and takes the key if it can. Nobody may change the result.
 func (k *kv) read(ctx context.Context, key string) (*client.GetResponse, error) {
 	k.mu.Lock()
 	e := k.owned[key]
@@ -264,10 +297,6 @@ func (k *kv) read(ctx context.Context, key string) (*client.GetResponse, error) 
 		time.Since(k.rests[key]) < rest {
 		k.mu.Unlock()
 		return k.KV.Get(ctx, key)
-	}
-	if e != nil && e.value != nil {
-		defer k.mu.Unlock()
-		return clone(e.value), nil
 	}
 	delete(k.rests, key)
 	if e == nil {
@@ -304,9 +333,9 @@ func (k *kv) read(ctx context.Context, key string) (*client.GetResponse, error) 
 	if resp.Succeeded && current && e.endedAt <= rev {
 		e.rev = rev
 		if e.writes == writes { // otherwise the value may be old
-			e.value = value
+			k.keep(e, value)
 		}
-		return clone(value), nil
+		return value, nil
 	}
 
 	// This client does not serve the key, so nobody must wait for it.

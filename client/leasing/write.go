@@ -47,7 +47,7 @@ func (k *kv) write(ctx context.Context, op client.Op) (client.OpResponse, error)
 	for {
 		guards, done := k.begin(spans)
 		r, err := client.Guarded(k.KV, guards...).Do(ctx, op)
-		done(client.OutcomeUnknown(err))
+		done(op, r, err)
 		if !errors.Is(err, client.ErrGuard) {
 			return r, err
 		}
@@ -67,12 +67,14 @@ func (k *kv) write(ctx context.Context, op client.Op) (client.OpResponse, error)
 
 // begin marks the keys of this client that are about to be written, so that no read gets an old
 // value from memory. It returns the comparisons that hold while nobody else owns a key. Ranges have
-// no keys of this client: it gives them up. done ends the write; unknown says that it may have
-// taken effect, or still will.
-func (k *kv) begin(spans []span) (guards []client.Cmp, done func(unknown bool)) {
+// no keys of this client: it gives them up. done ends the write with its result.
+func (k *kv) begin(
+	spans []span,
+) (guards []client.Cmp, done func(client.Op, client.OpResponse, error)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	marked := map[string]*entry{}
+	before := map[string]entry{}
 	for _, s := range spans {
 		if s.end != "" {
 			end := k.prefix + s.end
@@ -91,20 +93,26 @@ func (k *kv) begin(spans []span) (guards []client.Cmp, done func(unknown bool)) 
 	}
 	for key, e := range k.owned {
 		if slices.ContainsFunc(spans, func(s span) bool { return s.has(key) }) {
+			before[key] = *e
 			e.writers++
 			e.writes++
 			e.value = nil
 			marked[key] = e
 		}
 	}
-	return guards, func(unknown bool) {
+	return guards, func(op client.Op, resp client.OpResponse, err error) {
 		k.mu.Lock()
-		for _, e := range marked {
+		for key, e := range marked {
 			e.writers--
 			e.value = nil
+			// The order of two writes at once is known only to the server.
+			if old := before[key]; err == nil && old.value != nil && e.writes == old.writes+1 {
+				k.keep(e, afterWrite(key, old.value, op, resp))
+			}
 		}
 		k.mu.Unlock()
-		if unknown { // the write may still come: without the ownership key, its guard refuses it
+		// The write may still come: without the ownership key, its guard refuses it.
+		if client.OutcomeUnknown(err) {
 			for key := range marked {
 				k.give(key)
 			}
