@@ -36,6 +36,8 @@ const (
 	// mostRests limits the memory for that.
 	mostRests = 10_000
 	retry     = time.Second
+	// closeWithin limits the wait for a server at the end. Without one, the lease expires.
+	closeWithin = 2 * time.Second
 )
 
 // kv is the KV of one client.
@@ -94,7 +96,7 @@ func (k *kv) keepSession() {
 			concurrency.WithStartContext(k.ctx)}, k.opts...)...)
 		if err == nil {
 			err = k.serve(s, first)
-			_ = s.Close() // frees all keys
+			k.endSession(s)
 		}
 		if first && err != nil {
 			k.ready <- err
@@ -106,6 +108,18 @@ func (k *kv) keepSession() {
 		case <-k.ctx.Done():
 		}
 	}
+}
+
+// endSession frees all keys. Session.Close would keep close waiting for a whole TTL if no server
+// answers.
+func (k *kv) endSession(s *concurrency.Session) {
+	s.Orphan()
+	if _, err := k.c.Revoke(k.ctx, s.Lease()); err == nil || k.ctx.Err() == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(k.c.Ctx(), closeWithin)
+	defer cancel()
+	_, _ = k.c.Revoke(ctx, s.Lease())
 }
 
 // serve owns keys with a session until that ends, or until the watch does. It returns an error if

@@ -16,6 +16,8 @@ import (
 
 	"github.com/cairn-kv/cairn/cairntest"
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/concurrency"
+	"github.com/cairn-kv/cairn/client/leasing"
 )
 
 // randomOps makes operations on a few keys.
@@ -133,4 +135,36 @@ func TestAnOwnerGivesUpAKeyThatGetsALease(t *testing.T) {
 	require.Equal(t, "w", string(read()[0].Value))
 	s.Advance(time.Hour)
 	require.Empty(t, read())
+}
+
+func TestClosingFreesTheKeysAndNeedsNoServer(t *testing.T) {
+	t.Parallel()
+	s := cairntest.New(t)
+	own := func(key string) (closeKV func()) {
+		kv, closeKV, err := leasing.NewKV(s.Client(), "leases/", concurrency.WithTTL(3600))
+		require.NoError(t, err)
+		value(t, kv, key)
+		require.Len(t, ownersIn(t, s), 1)
+		return closeKV
+	}
+	own("a")()
+	require.Empty(t, ownersIn(t, s))
+	closeKV := own("b")
+	s.Stop()
+	closed := make(chan struct{})
+	go func() {
+		closeKV()
+		close(closed)
+	}()
+	select {
+	case <-closed:
+	case <-soon(t).Done():
+		t.Fatal("the function that closes waits for the server")
+	}
+}
+
+func ownersIn(t *testing.T, s *cairntest.Server) []*mvccpb.KeyValue {
+	resp, err := s.Client().Get(soon(t), "leases/", client.WithPrefix())
+	require.NoError(t, err)
+	return resp.Kvs
 }
