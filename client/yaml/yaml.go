@@ -2,12 +2,10 @@
 package yaml
 
 import (
-	"encoding/json"
+	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"os"
-	"time"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/cairn-kv/cairn/client"
 )
@@ -23,10 +21,6 @@ type file struct {
 	TrustedCAFile         string `json:"trusted-ca-file"`
 }
 
-// durations are the keys whose values may be texts such as "5s". A number means nanoseconds.
-var durations = []string{"auto-sync-interval", "dial-timeout", "dial-keep-alive-time",
-	"dial-keep-alive-timeout", "backoff-wait-between"}
-
 // NewConfig reads a file. The client uses TLS, unless the file has "insecure-transport: true".
 func NewConfig(path string) (*client.Config, error) {
 	text, err := os.ReadFile(path)
@@ -40,6 +34,10 @@ func NewConfig(path string) (*client.Config, error) {
 	if f.InsecureTransport {
 		return &f.Config, nil
 	}
+	if (f.CertFile == "") != (f.KeyFile == "") {
+		slog.Warn("the client shows no certificate: set both cert-file and key-file", "file", path)
+		f.CertFile, f.KeyFile = "", ""
+	}
 	secure, err := client.NewClientConfig(&client.ConfigSpec{Secure: &client.SecureConfig{
 		Cert: f.CertFile, Key: f.KeyFile, Cacert: f.TrustedCAFile,
 		InsecureSkipVerify: f.InsecureSkipTLSVerify}}, nil)
@@ -47,26 +45,13 @@ func NewConfig(path string) (*client.Config, error) {
 		return nil, err
 	}
 	f.TLS = secure.TLS
-	return &f.Config, nil
-}
-
-func parse(text []byte, f *file) error {
-	var keys map[string]any
-	if err := yaml.Unmarshal(text, &keys); err != nil {
-		return err
-	}
-	for _, name := range durations {
-		if s, ok := keys[name].(string); ok {
-			d, err := time.ParseDuration(s)
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			keys[name] = d
+	// A connection reads the files again. This copy is for programs that look at the certificate.
+	if read := f.TLS.GetClientCertificate; read != nil {
+		pair, err := read(nil)
+		if err != nil {
+			return nil, err
 		}
+		f.TLS.Certificates = []tls.Certificate{*pair}
 	}
-	values, err := json.Marshal(keys)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(values, f)
+	return &f.Config, nil
 }

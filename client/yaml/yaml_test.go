@@ -3,6 +3,7 @@ package yaml_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -17,7 +18,9 @@ func TestNewConfig(t *testing.T) {
 		{"endpoints: [a:1, b:2]\ndial-timeout: 5s\ninsecure-transport: true", ""},
 		{"endpoints: [a:1, b:2]\ndial-timeout: 5000000000\ninsecure-skip-tls-verify: true", ""},
 		{"dial-timeout: soon", "dial-timeout"},
-		{"cert-file: x", "a certificate needs its key"},
+		{"endpoints: [a:1, b:2]\ndial-timeout: 5s\ninsecure-transport: yes\ncert-file: x", ""},
+		{"insecure-transport: perhaps", "insecure-transport"},
+		{"cert-file: /nothing\nkey-file: /nothing", "no such file"},
 		{"trusted-ca-file: /nothing", "no such file"},
 		{"endpoints: [", "yaml"},
 	} {
@@ -34,4 +37,24 @@ func TestNewConfig(t *testing.T) {
 			require.True(t, cfg.TLS.InsecureSkipVerify)
 		}
 	}
+}
+
+// FuzzAPasswordStaysAsTyped tries any text in a file. One word without quotes must not change.
+func FuzzAPasswordStaysAsTyped(f *testing.F) {
+	for _, password := range []string{"2024-01-02", "007", "1e3", "0x1F", "yes", "true", "1_000",
+		"12:30", "[a", "a\n<<: {username: b}"} {
+		f.Add(password)
+	}
+	word := regexp.MustCompile(`^[0-9A-Za-z][-+._0-9A-Za-z]*$`)
+	null := regexp.MustCompile(`^(null|Null|NULL)$`)
+	file := filepath.Join(f.TempDir(), "client.yaml")
+	f.Fuzz(func(t *testing.T, password string) {
+		text := "insecure-transport: true\npassword: " + password
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		cfg, err := yaml.NewConfig(file)
+		if word.MatchString(password) && !null.MatchString(password) {
+			require.NoError(t, err)
+			require.Equal(t, password, cfg.Password)
+		}
+	})
 }
