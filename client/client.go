@@ -225,7 +225,7 @@ func (c *Client) addresses(eps []endpoint) resolver.State {
 }
 
 // Close ends every watch and keep-alive of the client and its connection. It
-// does not revoke leases. A second Close returns an error.
+// does not revoke leases. A second Close returns context.Canceled.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	c.cancel()
@@ -239,7 +239,7 @@ func (c *Client) Close() error {
 	}
 	c.owned.Wait()
 	if c.conn != nil {
-		errs = append(errs, c.conn.Close())
+		errs = append(errs, ContextError(c.ctx, c.conn.Close()))
 	} else {
 		errs = append(errs, c.ctx.Err())
 	}

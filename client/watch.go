@@ -151,6 +151,11 @@ func newWatcher(remote pb.WatchClient, c *Client) *watcher {
 }
 
 func (w *watcher) Watch(ctx context.Context, key string, opts ...OpOption) WatchChan {
+	if ctx.Err() != nil { // a caller may expect that a read of the channel does not block
+		closed := make(chan WatchResponse)
+		close(closed)
+		return closed
+	}
 	sub := newSub(ctx, OpWatch(key, opts...), w.c.cfg.WatchBufferBytes, w.ctx.Done())
 	for {
 		ws := w.stream(ctx)
