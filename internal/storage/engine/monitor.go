@@ -22,7 +22,8 @@ func (d *Damage) Unwrap() error { return d.Cause }
 // GRPCStatus is what a client gets. It names no file.
 func (d *Damage) GRPCStatus() *status.Status {
 	return status.New(codes.DataLoss, "cairn: the database of this member is damaged: "+
-		"use another member, and run `cairn member heal` on this one")
+		"use another member, and run `cairn member heal` on this one. If there is no other "+
+		"member, do not stop this one: `cairn doctor` tells how to save its data")
 }
 
 // IsDamage reports whether err is a Damage, or wraps one.

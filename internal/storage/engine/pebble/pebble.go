@@ -58,6 +58,7 @@ type Engine struct {
 	monitor        engine.Monitor
 	files          openFiles
 	badBlocks      badBlocks
+	catalog        catalogFS
 	tableDidNotFit atomic.Bool
 }
 
@@ -96,7 +97,8 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	// Pebble takes the memory of its tables out of the cache's size.
 	e.cache = pebble.NewCache(o.CacheSize + 2*o.MemTableSize)
 	e.files.FS, e.badBlocks.FS = fs, waitingFS{&e.files, e}
-	opts := pebbleOptions(pacedFS{gate{&e.badBlocks, e.fail}, &e.debts}, o, e.cache)
+	e.catalog.FS = &e.badBlocks
+	opts := pebbleOptions(pacedFS{gate{&e.catalog, e.fail}, &e.debts}, o, e.cache)
 	opts.Lock = lock
 	opts.Logger = e.fail
 	opts.Experimental.SpanPolicyFunc = e.splitter.end

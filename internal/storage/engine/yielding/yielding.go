@@ -10,6 +10,7 @@ import (
 	"runtime"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 const (
@@ -43,6 +44,14 @@ func (e Engine) Compression() float64 {
 		return c.Compression()
 	}
 	return 1
+}
+
+// Verify implements vfs.Verifier.
+func (e Engine) Verify(disk *vfs.UncachedReader) error {
+	if v, ok := e.Engine.(vfs.Verifier); ok {
+		return v.Verify(disk)
+	}
+	return nil
 }
 
 // Weigh implements engine.Weigher.
