@@ -39,6 +39,9 @@ func (l *Log) Release(index uint64) error {
 	// Marks before the newest one are no longer needed. The old array may have those of weeks.
 	l.marks = slices.Clone(l.marks[newest:])
 	for range keep { // in ascending order: if this is cut short, what is left is whole
+		if l.segments[0].name == l.pinned {
+			break
+		}
 		if err := l.makeOld(l.segments[0]); err != nil {
 			return fmt.Errorf("wal: release: %w", err)
 		}

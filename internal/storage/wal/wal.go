@@ -113,6 +113,8 @@ type Log struct {
 	dirty     bool     // it holds records not synced
 	stateEnd  bool     // its last record is a hard state
 	tail      []byte   // its last records, while they wait to be written again: see renewTail
+	pinned    string   // the name of the segment that VerifyOnDisk has open
+	cutDue    bool     // the next write begins a new segment: see Cut
 	enc       encoder
 	state     *raftpb.HardState // last appended; repeated at a segment's head
 	last      uint64            // index of the last entry or mark

@@ -27,7 +27,7 @@ func (l *Log) begin() error {
 		return err
 	}
 	l.enc.reset()
-	if l.off < l.opts.SegmentSize && (!l.short() || l.off < shortSegment) {
+	if !l.cutDue && l.off < l.opts.SegmentSize && (!l.short() || l.off < shortSegment) {
 		return nil
 	}
 	if l.dirty {
@@ -41,7 +41,7 @@ func (l *Log) begin() error {
 		return l.poison("prepare the segment after", err)
 	}
 	next.index = l.last + 1
-	l.prep.cutting = next
+	l.prep.cutting, l.cutDue = next, false
 	l.enc.head(next.file, l.opts.NoteSize)
 	l.enc.metadata(l.meta)
 	if !emptyState(l.state) {
