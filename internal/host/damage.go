@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
@@ -35,6 +37,25 @@ func (h *Host) own(monitor *engine.Monitor) {
 			}
 		},
 	})
+}
+
+// damageAdvice says what to do about a damaged database.
+func damageAdvice(members []cluster.Member, besideEtcd bool) string {
+	if besideEtcd {
+		return "remove this member, and add it again without its data; it raises no alarm " +
+			"beside an etcd"
+	}
+	if len(members) != 1 {
+		return "run `cairn member heal` on this member"
+	}
+
+	dump := "cairn dump ''"
+	if urls := members[0].ClientURLs; len(urls) > 0 {
+		dump += " --endpoints " + words.ShellWord(urls[0])
+	}
+	return "do not stop this member, because it may not start again. First save the keys on " +
+		"another disk with `" + dump + " > rescued.jsonl`, then rescue it " +
+		"(docs/guide/damaged-data.md)"
 }
 
 func (h *Host) dropSavedIndex(d *engine.Damage) {

@@ -22,6 +22,7 @@ type slowScans struct {
 	begun    atomic.Int64
 	large    atomic.Bool // the database has 100 GiB, and a scan takes a minute
 	slowGets atomic.Bool // a read of one record takes a minute
+	files    slowFiles
 }
 
 type slowView struct {

@@ -56,7 +56,8 @@ type Host struct {
 	tenure    atomic.Pointer[leaderTenure]
 	life      *lifecycle
 	reads     atomic.Uint64 // counts the reads that have waited for the leader
-	scans     chan struct{} // has a token for each running Scan
+	scans     chan struct{} // has a token for each running scan
+	files     *fileChecker
 
 	// The ways to the four goroutines. Their mailboxes are bounded by what is under way: one item
 	// for each job that the replica has handed out, and one for each caller that waits.
@@ -104,6 +105,7 @@ func Start(cfg Config) (*Host, error) {
 
 		longAnswers: make(chan *longAnswer, maxLongAnswers),
 	}
+	h.files = newFileChecker(h)
 	h.state.Store(cfg.Machine)
 	if cfg.Archived { // the old log of the last run may not be in the archive yet
 		cfg.Log.KeepOld()
@@ -155,6 +157,7 @@ func Start(cfg Config) (*Host, error) {
 	h.life.spawn(h.answerReader)
 	h.flushes.weigh.raise() // the last run may have left deleted records
 	h.life.spawn(h.flusher)
+	h.life.spawn(h.files.run)
 	h.log.start(h.walWriter)
 	return h, nil
 }
@@ -173,6 +176,7 @@ func (h *Host) newReplica(rec *wal.Recovered) (*replica.Replica, error) {
 		Entries:        rec.Entries,
 		Remembered:     cfg.Witnesses.Remembered,
 		Notes:          cfg.Notebook.Saved,
+		SinceDeepCheck: h.files.age(),
 		BadData:        cfg.Quarantine.Saved,
 		Start:          replica.Position{Index: rec.Start.Index, Term: rec.Start.Term},
 		View:           h.View(),

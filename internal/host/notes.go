@@ -17,6 +17,7 @@ type Notebook struct {
 // saveNotes belongs to the flusher, and then to Stop.
 func (h *Host) saveNotes() {
 	b, n := &h.cfg.Notebook, h.shared.Notes()
+	n.CheckedAt = h.files.checkedAt.Load()
 	if b.Save == nil || n.Equal(b.Saved) || h.View().Level() < wire.Level4 || h.Failed() != nil ||
 		h.DataLoss() != nil {
 		return

@@ -37,14 +37,8 @@ func (h *Host) observe(e replica.Event) {
 		dir, _, _ := h.Disk()
 		log.Error("the disk is full: the member waits for space", "dir", dir)
 	case *replica.DamageFound:
-		if h.SparesEtcd() {
-			log.Error("the database is damaged: remove this member, and add it again without its "+
-				"data; it raises no alarm beside an etcd", "halted", e.Halted, "error", e.Err.Error())
-			return
-		}
-		log.Error("the database is damaged: run `cairn member heal` on this member; if it is "+
-			"alone, do not stop it before `cairn doctor` has told you how to save its data",
-			"halted", e.Halted, "error", e.Err.Error())
+		log.Error("the database is damaged: "+damageAdvice(h.View().Cluster.Members(),
+			h.SparesEtcd()), "halted", e.Halted, "error", e.Err.Error())
 	case *replica.ReadsSlow:
 		m.SlowReads.Add(float64(e.Count))
 	case *replica.ReadsFailed:

@@ -14,6 +14,7 @@ import (
 func newChecker(r *Replica) *integrity.Checker {
 	cfg := integrity.Config{ID: r.cfg.ID, CompareEvery: r.cfg.CompareEvery,
 		CheckEvery: r.cfg.CheckEvery, CheckAtStart: r.cfg.CheckAtStart,
+		SinceDeepCheck:  r.cfg.SinceDeepCheck,
 		BadData:         r.cfg.BadData && !integrity.Alarmed(r.view, r.cfg.ID),
 		CompareUnsteady: r.cfg.Sabotage.CompareUnsteady}
 	return integrity.NewChecker(cfg, integrity.Member{

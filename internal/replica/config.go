@@ -77,6 +77,8 @@ type Config struct {
 	Remembered []cluster.Progress
 	// Notes are those of the last run, from Shared.Notes.
 	Notes notes.Notes
+	// SinceDeepCheck is how long before this start the member had its last deep check.
+	SinceDeepCheck time.Duration
 
 	// BadData is Status.BadData of the last run.
 	BadData bool

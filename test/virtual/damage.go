@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"path/filepath"
+	"slices"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // ChangeValue changes a value in the database of a stopped member. All checksums stay right.
@@ -41,4 +43,23 @@ func (m *Member) HasQuarantine(id uint64) bool {
 	stored, err := datadir.Dir{FS: m.disk, Path: m.dir}.Quarantined(cluster.ID(id))
 	require.NoError(m.cluster.t, err)
 	return stored
+}
+
+// DamageFile overwrites bytes near the start of the newest file that matches a pattern below
+// member/, as a disk does behind the back of a running member.
+func (m *Member) DamageFile(pattern string) {
+	t := m.cluster.t
+	dir := filepath.Join(m.dir, "member", filepath.Dir(pattern))
+	names, err := m.disk.List(dir)
+	require.NoError(t, err)
+	names = slices.DeleteFunc(names, func(name string) bool {
+		matches, _ := filepath.Match(filepath.Base(pattern), name)
+		return !matches
+	})
+	require.NotEmpty(t, names, pattern)
+
+	f, err := m.disk.OpenReadWrite(filepath.Join(dir, slices.Max(names)), vfs.Unspecified)
+	require.NoError(t, err)
+	_, err = f.WriteAt([]byte("damaged bytes"), 40)
+	require.NoError(t, errors.Join(err, f.Sync(), f.Close()))
 }

@@ -20,7 +20,9 @@ type Config struct {
 	CompareEvery time.Duration
 	CheckEvery   time.Duration
 	CheckAtStart int64
-	BadData      bool // the last run has ended with wrong data, and there is no alarm for that
+	// SinceDeepCheck is the time from the last deep check to the start.
+	SinceDeepCheck time.Duration
+	BadData        bool // the last run has ended with wrong data, and there is no alarm for that
 	// CompareUnsteady is a defect for tests: hashes count where equal data may have different ones.
 	CompareUnsteady bool
 }
@@ -76,7 +78,8 @@ type Checker struct {
 
 // NewChecker returns the checker of a member that has just started.
 func NewChecker(cfg Config, m Member) *Checker {
-	return &Checker{Member: m, cfg: cfg, differs: cfg.BadData, openedAt: m.Self().View.KV.Rev()}
+	return &Checker{Member: m, cfg: cfg, differs: cfg.BadData, openedAt: m.Self().View.KV.Rev(),
+		deep: deepSchedule{began: -cfg.SinceDeepCheck, ended: -cfg.SinceDeepCheck}}
 }
 
 // CompareRegularly begins the periodic comparisons that are due. They are the duty of a leader that

@@ -70,10 +70,10 @@ func (c *Checker) comparePresent(now time.Duration) {
 	})
 }
 
-// readOwnData is the deep check without a comparison. The engine reports the damage that it finds.
+// readOwnData is the deep check without a comparison. The member reports the damage that it finds.
 func (c *Checker) readOwnData(now time.Duration) {
 	me := c.Self()
-	if c.checking || me.Damaged || !c.deep.due(now, &Config{}, me.InUse) {
+	if c.checking || me.Damaged || !c.deep.due(now, &c.cfg, me.InUse) {
 		return
 	}
 	c.checking, c.deep.urgent = true, false

@@ -78,3 +78,23 @@ func TestATieOfHashesWaitsForAConnectedMember(t *testing.T) {
 	}
 	require.Equal(t, 1, alarms)
 }
+
+func TestASingleMemberObeysThePaceOfTheOperator(t *testing.T) {
+	c, me := amongCairns(t)
+	c.cfg.CheckEvery, me.Alone = 2*time.Minute, true
+	require.Equal(t, []time.Duration{2 * time.Minute, 4 * time.Minute},
+		lead(c, 0, 5*time.Minute, 0))
+}
+
+func TestTheTimeBeforeAStartCountsForTheDeepCheck(t *testing.T) {
+	for every, first := range map[time.Duration]time.Duration{
+		0: 15 * time.Minute, 45 * time.Minute: 5 * time.Minute, time.Minute: 0,
+	} {
+		for _, alone := range []bool{false, true} {
+			c, me := amongCairns(t)
+			me.Alone, c.cfg.CheckEvery, c.cfg.SinceDeepCheck = alone, every, 40*time.Minute
+			c = NewChecker(c.cfg, c.Member)
+			require.Equal(t, first, lead(c, 0, time.Hour, 0)[0])
+		}
+	}
+}

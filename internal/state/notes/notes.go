@@ -14,6 +14,9 @@ type Notes struct {
 	// ReachedIndexLimit is the limit that the member's index has reached, until it has room again.
 	// Release 0.7.0 ignores it.
 	ReachedIndexLimit int64 `json:"reachedIndexLimit,omitempty"`
+	// CheckedAt is when the member has last verified its files, in seconds since 1970. Before its
+	// first check, it is the time of a start. The releases up to 0.8.0 ignore it.
+	CheckedAt int64 `json:"checkedAt,omitempty"`
 }
 
 // Revision says that the keyspace had reached a revision at least so long ago.
@@ -25,6 +28,6 @@ type Revision struct {
 // Equal reports whether two notes say the same.
 func (n Notes) Equal(other Notes) bool {
 	return n.RaisedNoSpace == other.RaisedNoSpace &&
-		n.ReachedIndexLimit == other.ReachedIndexLimit &&
+		n.ReachedIndexLimit == other.ReachedIndexLimit && n.CheckedAt == other.CheckedAt &&
 		slices.Equal(n.Revisions, other.Revisions)
 }

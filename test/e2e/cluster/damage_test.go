@@ -4,12 +4,15 @@ package cluster
 
 import (
 	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -202,6 +205,49 @@ func TestTheDataOfADamagedSingleMemberAreSaved(t *testing.T) {
 	out, err = shell("cairn load --overwrite rescued.jsonl --endpoints " + fresh.URL())
 	require.NoError(t, err, out)
 	r, err := fresh.Connect().Get(testtime.Context(t), victimKey)
+	require.NoError(t, err)
+	require.Equal(t, victimValue, string(r.Kvs[0].Value))
+}
+
+func TestASingleMemberFindsDamageBehindItsCaches(t *testing.T) {
+	t.Parallel()
+	m := process.NewGroup(t, 1, "--corrupt-check-time", "1s").Members[0]
+	ctx, c := testtime.Context(t), m.Connect()
+	_, err := c.Put(ctx, victimKey, victimValue)
+	require.NoError(t, err)
+	_, err = c.Defragment(ctx, m.URL()) // it writes the tables
+	require.NoError(t, err)
+	_, err = c.HashKV(ctx, m.URL(), 0) // it brings them into the cache
+	require.NoError(t, err)
+
+	tables, err := filepath.Glob(filepath.Join(m.Dir, "member", "db", "*.sst"))
+	require.NoError(t, err)
+	for _, name := range tables {
+		b, _ := os.ReadFile(name) // a merge may have replaced it
+		if at := bytes.Index(b, []byte(victimValue)); at >= 0 {
+			f, err := os.OpenFile(name, os.O_WRONLY, 0)
+			require.NoError(t, err)
+			_, err = f.WriteAt(make([]byte, 64), int64(at))
+			require.NoError(t, errors.Join(err, f.Close()))
+		}
+	}
+	m.Out.Await(t, "do not stop this member")
+	awaitAlarms(t, c, 1)
+
+	var entry struct{ Msg string }
+	line := regexp.MustCompile(`.*do not stop this member.*`).FindString(m.Out.String())
+	require.NoError(t, json.Unmarshal([]byte(line), &entry))
+	advice := strings.Split(entry.Msg, "`")[1]
+	dump := exec.Command("sh", "-c", `cairn() { "$0" "$@"; }; `+advice, process.Binary)
+	dump.Dir = t.TempDir()
+	out, err := dump.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+
+	fresh := process.NewGroup(t, 1).Members[0]
+	out, err = exec.Command(process.Binary, "load", filepath.Join(dump.Dir, "rescued.jsonl"),
+		"--endpoints", fresh.URL()).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	r, err := fresh.Connect().Get(ctx, victimKey)
 	require.NoError(t, err)
 	require.Equal(t, victimValue, string(r.Kvs[0].Value))
 }
