@@ -47,3 +47,9 @@ func TestAWriteAfterThePreviewStays(t *testing.T) {
 	require.Equal(t, ChangedLater, Choice{Created: true, SeenAt: 5}.decide(d).Left)
 	require.Empty(t, Choice{Created: true, SeenAt: 6}.decide(d).Left)
 }
+
+func TestAKeyWithAnotherLeaseDiffers(t *testing.T) {
+	kv := func(lease int64) *client.KeyValue { return &client.KeyValue{Lease: lease} }
+	require.True(t, difference{old: kv(7), now: kv(7)}.isEmpty())
+	require.False(t, difference{old: kv(7), now: kv(0)}.isEmpty())
+}

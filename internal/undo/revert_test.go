@@ -40,7 +40,12 @@ func TestARevertTrustsNoHistoryThatLacksSomething(t *testing.T) {
 		Revisions: Revisions{{First: 3, Last: 3}}}
 	var step Step
 	revert := func(now *client.KeyValue) error {
-		present := bulk.StreamOf(func(each func(*client.KeyValue) error) error { return each(now) })
+		present := bulk.StreamOf(func(each func(*client.KeyValue) error) error {
+			if now == nil {
+				return nil
+			}
+			return each(now)
+		})
 		return eachReverted(t.Context(), source, present, choice, func(d difference) error {
 			step = choice.decide(d)
 			return nil
@@ -51,9 +56,51 @@ func TestARevertTrustsNoHistoryThatLacksSomething(t *testing.T) {
 	require.Empty(t, step.Left)
 	require.NoError(t, revert(version(6)))
 	require.Equal(t, ChangedLater, step.Left, "a write after the end of the history")
+	require.NoError(t, revert(nil))
+	require.Equal(t, ChangedLater, step.Left, "a deletion after the end of the history")
 
 	change.Previous = nil
 	require.ErrorIs(t, revert(version(3)), ErrIncomplete, "the key must not pass as a new one")
 	page.Oldest = 5
 	require.ErrorIs(t, revert(version(3)), ErrIncomplete)
+}
+
+// listedSource has the same changes for each range, as a Source may.
+type listedSource struct {
+	Source
+	changes []Change
+}
+
+func (listedSource) Keys(context.Context, Range) bulk.KeyStream {
+	return bulk.StreamOf(func(func(*client.KeyValue) error) error { return nil })
+}
+
+func (s listedSource) Changes(_ context.Context, _ Range, each func(Change) error) error {
+	for _, c := range s.changes {
+		if err := each(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func TestARevertOfADeletionLeavesOtherKeysAndLaterWrites(t *testing.T) {
+	var source listedSource
+	for _, key := range []string{"chosen", "other", "written again"} {
+		source.changes = append(source.changes, Change{Revision: 3, Deleted: true,
+			Kv:       &client.KeyValue{Key: []byte(key)},
+			Previous: &client.KeyValue{Key: []byte(key), CreateRevision: 2, ModRevision: 2}})
+	}
+	present := bulk.StreamOf(func(each func(*client.KeyValue) error) error {
+		return each(&client.KeyValue{Key: []byte("written again"), ModRevision: 9})
+	})
+	choice := Choice{Range: Range{Match: func(key string) bool { return key != "other" }},
+		Revisions: Revisions{{First: 3, Last: 3}}}
+
+	changedLater := map[string]bool{}
+	require.NoError(t, eachReverted(t.Context(), source, present, choice, func(d difference) error {
+		changedLater[string(d.old.Key)] = d.changedLater
+		return nil
+	}))
+	require.Equal(t, map[string]bool{"chosen": false, "written again": true}, changedLater)
 }

@@ -82,3 +82,27 @@ func TestAFailedReadChangesNoPlan(t *testing.T) {
 		}
 	}
 }
+
+func TestADirectoryWithAnyDataIsNotEmpty(t *testing.T) {
+	for _, s := range []State{{HasLog: true}, {HasEtcd: true}, {Paths: Paths{Taken: true}}} {
+		require.False(t, s.Empty(), "%+v", s)
+	}
+}
+
+func TestAStartOpensNoLogOfAnInterruptedRestore(t *testing.T) {
+	for _, c := range []struct {
+		hasMember, ofRestore, opens bool
+	}{{true, true, true}, {false, false, true}, {false, true, false}} {
+		s := State{HasLog: true, HasMember: c.hasMember, Staging: Staging{OwnsLog: c.ofRestore}}
+		action, _ := Plan(s, Start)
+		require.Equal(t, c.opens, action == Open, "%+v", c)
+	}
+}
+
+func TestARestoreAcceptsOnlyAnEmptyPlaceForTheLog(t *testing.T) {
+	place := rootEntry{name: "logs", holdsLog: true}
+	require.True(t, State{}.inTheWay(place, false))
+	require.False(t, State{}.inTheWay(place, true), "the log is that of the offer")
+	place.vacantLog = true
+	require.False(t, State{}.inTheWay(place, false))
+}

@@ -112,3 +112,19 @@ func TestAFailedCompactionIsRepeated(t *testing.T) {
 	require.True(t, due)
 	require.Empty(t, all, "an idle member has nothing to store")
 }
+
+func TestNoCompactionIsDueAtTheRevisionOfTheLastOne(t *testing.T) {
+	s := New(Policy{Revisions: 10}, nil)
+	require.Zero(t, s.Observe(0, Facts{Revision: 15, Compacted: 5, Leads: true}))
+}
+
+func TestThePausesBetweenSavesGrow(t *testing.T) {
+	s := New(Policy{Period: 100 * time.Hour}, nil)
+	var saved []int
+	for second := 1; second <= 10; second++ {
+		if _, due := s.Save(time.Duration(second) * time.Second); due {
+			saved = append(saved, second)
+		}
+	}
+	require.Equal(t, []int{1, 2, 4, 8}, saved)
+}
