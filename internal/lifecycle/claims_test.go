@@ -93,3 +93,17 @@ func TestARecoveryOfACloneDoesNotMakeItASurvivor(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "y"}, droppedURLs(first, pair("x", "y"), 1))
 	require.Equal(t, []string{"a", "b", "c"}, droppedURLs(first, pair("a", "c"), 1))
 }
+
+func TestWhenTheAddressOfACallerCounts(t *testing.T) {
+	own := []cluster.Member{{ID: 1, PeerURLs: []string{"a"}}, {ID: 2, PeerURLs: []string{"b"}},
+		{ID: 3, PeerURLs: []string{"c"}}}
+	stranger := cluster.Presence{ID: 7, Members: []cluster.Member{{ID: 7, PeerURLs: []string{"y"}}},
+		Holds: history.Position{History: &history.History{ID: 2}}}
+	claim := removalClaim{caller: stranger, history: 1, members: own, witnesses: []cluster.ID{2}}
+	require.False(t, claim.counts(), "it has no address of this cluster")
+	claim.inPlaceOf = 3
+	require.True(t, claim.counts(), "it answers at one, under another URL")
+	require.False(t, claim.isFromPeer())
+	claim.history = 0
+	require.True(t, claim.isFromPeer(), "without a history, a member cannot tell")
+}

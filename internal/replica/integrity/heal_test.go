@@ -6,7 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -77,4 +79,61 @@ func TestStepsOfAHeal(t *testing.T) {
 	v.Alarms[0].Member = 0 // the operator has to end this alarm
 	begin(3)
 	expect(nil, HealPause, HealFlush, HealUse, HealReplace, HealCompare, HealDone)
+}
+
+// shortLog has empty entries, and returns up to limit of them at once.
+type shortLog struct {
+	node.DiskLog
+	limit uint64
+}
+
+func (l shortLog) Entries(first, last uint64, _ int) (all []*raftpb.Entry, _ error) {
+	for index := first; index <= min(last, first+l.limit-1); index++ {
+		all = append(all, &raftpb.Entry{Index: new(index), Term: new(uint64(1))})
+	}
+	return all, nil
+}
+
+func TestAHealPausesTheMemberOnlyForItsLastEntries(t *testing.T) {
+	v := *newRig(t, Config{}).me.View
+	h := NewHeal(HealConfig{ID: 1, Chunk: 10}, &v)
+	h.Database = newRig(t, Config{}).m
+	for _, c := range []struct {
+		member, limit, reaches uint64
+	}{
+		{20, 99, 13},
+		{20, 99, 20},
+		{30, 99, 30}, // the member is a whole chunk ahead again
+		{40, 7, 37},
+		{41, 99, 41}, // the last read was short
+	} {
+		v.Applied = c.member
+		h.Next(&v, nil)
+		require.Equal(t, HealFollow, h.Step, "%+v", c)
+		entries, err := h.Entries(shortLog{limit: c.limit})
+		require.NoError(t, err)
+		require.Equal(t, h.Database.Applied()+1, entries[0].GetIndex())
+		require.NoError(t, h.Database.Replay(entries))
+		require.Equal(t, c.reaches, h.Database.Applied())
+	}
+	v.Applied = 50
+	h.Next(&v, nil)
+	require.Equal(t, HealPause, h.Step)
+}
+
+func TestAHealTakesNoDataOfACorruptMemberOrItself(t *testing.T) {
+	r := newRig(t, Config{})
+	r.raise(2)
+	sources := healFrom(r.me.View, 1, 2)
+	require.Len(t, sources, 1)
+	require.EqualValues(t, 3, sources[0].ID)
+}
+
+func TestAFailedComparisonSaysThatTheHealHasExchangedTheData(t *testing.T) {
+	for _, err := range []error{ErrDataDiffers, ErrNotCompared} {
+		h := &Heal{Step: HealCompare, Index: 5}
+		h.Next(nil, err)
+		require.ErrorIs(t, h.Err, err)
+		require.ErrorContains(t, h.Err, "was exchanged at index 5")
+	}
 }
