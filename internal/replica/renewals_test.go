@@ -18,3 +18,11 @@ func TestARoundEndsOnlyWithTheReportOfItsEntry(t *testing.T) {
 	require.Len(t, p.takeOwn(7), 1)
 	require.Empty(t, p.takeOwn(8))
 }
+
+func TestTheEndOfARoundLeavesTheOthersForAChangeOfTheLeader(t *testing.T) {
+	r, ended, open := &Replica{}, &leaseRound{}, &leaseRound{requests: []*leaseRequest{{}}}
+	r.leases.rounds = []*leaseRound{ended, open}
+	r.endLeaseRound(ended, nil)
+	r.dropLeaseRounds()
+	require.Len(t, r.leases.queue, 1)
+}

@@ -100,6 +100,7 @@ type actor struct {
 	work    replica.Output
 	inbox   []*raftpb.Message
 	writes  []write
+	answers []replica.Answer
 	written int           // number of writes so far
 	slow    time.Duration // how long a sync takes
 	cut     bool
@@ -448,6 +449,7 @@ func (a *actor) apply(j *replica.ApplyJob) {
 }
 
 func (a *actor) answer(all []replica.Answer) {
+	a.answers = append(a.answers, all...)
 	for _, x := range all {
 		if x.Ticket.Owner == "" {
 			continue

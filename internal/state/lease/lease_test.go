@@ -1,10 +1,12 @@
 package lease
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 )
 
@@ -47,4 +49,22 @@ func TestTable(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, Lease{ID: 1, TTL: 10, RemainingSeconds: 3}, l)
 	require.Equal(t, 1, again.View().Len())
+}
+
+// A member that left such a lease out would keep its keys for ever.
+func TestAMalformedLeaseFailsTheStart(t *testing.T) {
+	_, record := Lease{ID: 1, TTL: 5}.Record()
+	for name, pair := range map[string][2][]byte{
+		"another key":   {key(2), record},
+		"a longer key":  {append(key(1), 0), record},
+		"a cut record":  {key(1), record[:len(record)-1]},
+		"a wrong field": {key(1), append(slices.Clone(record), 0x12, 0)},
+	} {
+		eng := mem.New()
+		b := eng.NewBatch()
+		b.Set(engine.Lease, pair[0], pair[1])
+		require.NoError(t, eng.Commit(b))
+		_, err := Open(eng)
+		require.ErrorContains(t, err, "lease record", name)
+	}
 }
