@@ -239,6 +239,7 @@ func replaceMember(s *site) {
 
 func addMember(s *site) {
 	s.fill()
+	s.publishRelease() // a member that reads the log gets this change last
 	s.announce(s.fourth)
 	s.Members = append(s.Members, s.fourth)
 	s.join(s.fourth, 0, existing)
