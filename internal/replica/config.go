@@ -115,7 +115,7 @@ func (c *Config) node() node.Config {
 		Remembered: c.Remembered,
 		FirstTerm:  c.View.FirstTerm(),
 	}
-	n.AcceptOvertaken = c.Sabotage.AcceptOvertaken
+	n.AcceptOvertaken, n.PairSabotage = c.Sabotage.AcceptOvertaken, c.Sabotage.Pair
 	if sabotage.On(c.Sabotage.ReuseReadIDs) {
 		n.FirstRead = 0
 	}

@@ -147,6 +147,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	r.tickLeaseClock(now)
 	if r.judging.ticks != r.node.Ticks() {
 		r.node.Probe(r.shared.Waiting() > 0)
+		r.node.AllowPairReads(r.roster().OnlyCairns())
 	}
 	r.contacts.Tick(now, r.self())
 	r.judging.reports = r.contacts.Reports(r.self(), r.judging.reports[:0])
@@ -441,7 +442,7 @@ func (r *Replica) propose(now time.Duration) {
 		Numbered: r.roster().Peer(lead).Level >= wire.Level1,
 		HoldV2:   r.holdsV2(),
 		Now:      now,
-		Trip:     r.node.QuickestRead(),
+		Trip:     r.node.QuickestTrip(),
 	}, r.answers[:0])
 	r.deliver(r.answers)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/autopilot"
+	"github.com/cairn-kv/cairn/internal/replica/node"
 )
 
 // Sabotage breaks rules of this package on purpose, so that tests can show that the simulator
@@ -99,6 +100,7 @@ type Sabotage struct {
 	EagerAlarm bool
 
 	Autopilot autopilot.Sabotage
+	Pair      node.PairSabotage
 }
 
 // acksEarly reports whether a sabotage tells raft of a job before the job is durable.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/watch"
@@ -52,6 +53,14 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{LocalReads: true}}},
 	{"the only voter forgets that learners answer too", learning, 27,
 		Sabotage{Replica: replica.Sabotage{SoleReads: true}}},
+	{"a former leader answers the reads of a follower", deposing, 0,
+		Sabotage{Replica: replica.Sabotage{Pair: node.PairSabotage{AnyRole: true}}}},
+	{"a new leader answers a follower before its first commit", electing, 0,
+		Sabotage{Replica: replica.Sabotage{Pair: node.PairSabotage{AnyCommit: true}}}},
+	{"a learner and its leader count as a quorum", withLearners, 6,
+		Sabotage{Replica: replica.Sabotage{Pair: node.PairSabotage{AnySender: true}}}},
+	{"two of five voters count as a quorum", twoOfFive, 0,
+		Sabotage{Replica: replica.Sabotage{Pair: node.PairSabotage{AnySize: true}}}},
 	{"IDs of reads are used again", hectic, 154,
 		Sabotage{Replica: replica.Sabotage{ReuseReadIDs: true}}},
 	{"writes that clients repeat take effect again", repeating, 55,

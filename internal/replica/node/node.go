@@ -50,6 +50,7 @@ type Config struct {
 	Priority func(cluster.ID) int
 	// AcceptOvertaken is a defect for tests: the leader ignores the numbers of proposals.
 	AcceptOvertaken bool
+	PairSabotage    PairSabotage
 
 	// The state recovered from the log and the machine.
 	HardState *raftpb.HardState
@@ -349,6 +350,11 @@ func (n *Node) Receive(m *raftpb.Message) error {
 		if !n.canAnswerReads() {
 			return nil // the peer asks again
 		}
+		if n.answerAsPair(m) {
+			return nil
+		}
+	case raftpb.MsgReadIndexResp:
+		n.reads.paired = n.reads.paired || m.GetLogTerm() != 0
 	}
 	return n.raw.Step(m)
 }

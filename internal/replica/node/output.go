@@ -93,7 +93,8 @@ func (n *Node) take(now time.Duration, rd raft.Ready, out *Output) {
 		}
 	}
 	if rd.SoftState != nil && rd.SoftState.Lead != n.lead {
-		n.lead, n.reads.quickest = rd.SoftState.Lead, 0
+		n.lead = rd.SoftState.Lead
+		n.reads.forgetDistance()
 		if n.lead != raft.None {
 			n.contactNewLeader()
 		}
@@ -143,6 +144,9 @@ func (n *Node) take(now time.Duration, rd raft.Ready, out *Output) {
 				if !n.repeatsEntries(m) {
 					out.Send = append(out.Send, m)
 				}
+			case raftpb.MsgReadIndex:
+				n.markOwnRead(m)
+				out.Send = append(out.Send, m)
 			case raftpb.MsgHeartbeat:
 				if !replaceHeartbeat(out.Send, m) {
 					out.Send = append(out.Send, m)

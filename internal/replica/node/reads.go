@@ -37,12 +37,17 @@ type reads struct {
 	sent     time.Duration // when raft was last asked
 	delayed  bool          // the newest round waits until canAnswerReads holds
 	again    bool          // the last Drain has asked raft again
+	paired   bool          // the leader has answered without heartbeats, so quickest has none
+
+	pairsAllowed bool // see AllowPairReads
 }
 
 type readRound struct {
 	count int
 	began time.Duration
 }
+
+func (r *reads) forgetDistance() { r.quickest, r.paired = 0, false }
 
 // due returns when the next round may begin.
 func (r *reads) due() time.Duration {
@@ -84,8 +89,14 @@ func (n *Node) ReadsDue() (at time.Duration, wait bool) {
 	return n.reads.due(), n.reads.waiting > 0
 }
 
-// QuickestRead returns how long the quickest round with the present leader took, or 0.
-func (n *Node) QuickestRead() time.Duration { return n.reads.quickest }
+// QuickestTrip returns the time of the quickest way to the present leader, to its quorum and back,
+// or 0. A write takes that way.
+func (n *Node) QuickestTrip() time.Duration {
+	if n.reads.paired {
+		return 2 * n.reads.quickest // the leader's quorum is no further away than this member
+	}
+	return n.reads.quickest
+}
 
 // beginReads begins a round for the reads that wait, if one is due.
 func (n *Node) beginReads(now time.Duration) {

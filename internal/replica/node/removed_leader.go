@@ -20,7 +20,7 @@ func (n *Node) applyConf(cc *raftpb.ConfChange, index uint64) {
 	leader := n.raw.BasicStatus().Lead
 	led := n.votes() && (leader == uint64(n.cfg.ID) || leader == raft.None)
 	n.conf = n.raw.ApplyConfChange(cc)
-	n.reads.quickest = 0 // the quorum may be further away now
+	n.reads.forgetDistance() // the quorum may be further away now
 	n.confCommit = n.raw.BasicStatus().GetCommit()
 	if n.role == raft.StateLeader {
 		n.quorumContact.addVoters(n.now, n.conf)

@@ -1,0 +1,91 @@
+//go:build sabotage
+
+package sim
+
+import (
+	"slices"
+	"time"
+)
+
+// The plans that show each condition of docs/decisions/0062 to be needed.
+
+// reading has many quick clients of keys, and no fault yet.
+func reading(p *plan, voters int) {
+	*p = faultlessPlan(voters)
+	onlyKeys(p)
+	p.clients, p.think, p.faultInterval = 12, 10*time.Millisecond, 2*time.Second
+}
+
+// cutOffWith separates the leader and some companions from the others, which elect a leader at
+// once. The old leader needs a second to notice.
+func cutOffWith(companions func(s *system, leader *member) []*member) fault {
+	return fault{"leader with companions", 0, false, func(s *system) {
+		leader := s.leader()
+		if leader == nil {
+			return
+		}
+		minority := append(companions(s, leader), leader)
+		s.cut("the leader and its companions", 1500*time.Millisecond, func(a, b *member) bool {
+			return slices.Contains(minority, a) != slices.Contains(minority, b)
+		})
+		for _, m := range s.running() {
+			if !slices.Contains(minority, m) {
+				m.enter(m.life, func() error { return m.down(leader) })
+			}
+		}
+	}}
+}
+
+// twoOfFive leaves the leader with one of four followers.
+func twoOfFive(p *plan) {
+	reading(p, 5)
+	p.faults = []fault{cutOffWith(func(s *system, leader *member) []*member {
+		return slices.DeleteFunc(s.running(), func(m *member) bool { return m == leader })[:1]
+	})}
+}
+
+// withLearners leaves the leader with its learners.
+func withLearners(p *plan) {
+	reading(p, 3)
+	p.membership = true
+	p.faults = []fault{cutOffWith(func(s *system, leader *member) (learners []*member) {
+		for _, m := range leader.machine.View().Cluster.Members() {
+			if m.IsLearner {
+				learners = append(learners, s.member(uint64(m.ID)))
+			}
+		}
+		return learners
+	})}
+}
+
+// deposing lets the requests of a follower reach a leader that has just restarted. The follower
+// has missed the last commit, and the disk of the leader has not got it either.
+func deposing(p *plan) {
+	reading(p, 3)
+	p.suspectEarly, p.think = false, 40*time.Millisecond
+	p.faults = []fault{{"quiet restart of the leader", 0, false, func(s *system) {
+		leader := s.leader()
+		if leader == nil {
+			return
+		}
+		missed := s.w.between(2*time.Millisecond, 20*time.Millisecond)
+		follower := slices.DeleteFunc(s.running(), func(m *member) bool { return m == leader })[0]
+		s.cut("to one follower", missed, func(a, b *member) bool {
+			return a == leader && b == follower
+		})
+		s.w.after(missed, func() {
+			if slices.Contains(s.running(), leader) {
+				leader.cutPower()
+			}
+		})
+	}}}
+}
+
+// electing gives a new leader requests while its first entry is on the way to slow disks.
+func electing(p *plan) {
+	reading(p, 3)
+	p.faultInterval, p.syncTime = 300*time.Millisecond, 20*time.Millisecond
+	p.link.lose, p.link.disorder, p.link.maxDelay = 5, 50, 20*time.Millisecond
+	p.faults = []fault{faultNamed("transfer"), faultNamed("crash of the leader"),
+		faultNamed("power loss")}
+}
