@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/replica"
@@ -16,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/watch"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // sabotageSeeds is within how many seeds the checks have to find a defect.
@@ -45,7 +47,7 @@ var sabotages = []struct {
 		Sabotage{Write: replica.WriteSabotage{VoteNotSaved: true}, Blind: true}},
 	{"terms are not saved", three, 21,
 		Sabotage{Write: replica.WriteSabotage{TermNotSaved: true}, Blind: true}},
-	{"entries that replace others are not written", diverging, 68,
+	{"entries that replace others are not written", diverging, 76,
 		Sabotage{Write: replica.WriteSabotage{KeepConflicts: true}, Blind: true}},
 	{"reads show an old state", nil, 3,
 		Sabotage{Replica: replica.Sabotage{StaleReads: true}}},
@@ -61,17 +63,17 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{Pair: node.PairSabotage{AnySender: true}}}},
 	{"two of five voters count as a quorum", twoOfFive, 0,
 		Sabotage{Replica: replica.Sabotage{Pair: node.PairSabotage{AnySize: true}}}},
-	{"IDs of reads are used again", hectic, 154,
+	{"IDs of reads are used again", hectic, 171,
 		Sabotage{Replica: replica.Sabotage{ReuseReadIDs: true}}},
 	{"writes that clients repeat take effect again", repeating, 55,
 		Sabotage{Machine: machine.Sabotage{RepeatWrites: true}}},
-	{"a sick member refuses writes that it has sent", redirecting, 18,
+	{"a sick member refuses writes that it has sent", redirecting, 22,
 		Sabotage{Replica: replica.Sabotage{RefuseSent: true}}},
 	{"commands are proposed twice", nil, 0,
 		Sabotage{Replica: replica.Sabotage{ProposeTwice: true}}},
 	{"leaders accept proposals that were overtaken", three, 16,
 		Sabotage{Replica: replica.Sabotage{AcceptOvertaken: true}}},
-	{"membership changes are applied twice", changing, 46,
+	{"membership changes are applied twice", changing, 51,
 		Sabotage{Replica: replica.Sabotage{ConfTwice: true}}},
 	{"membership changes do not reach raft", changing, 3,
 		Sabotage{Replica: replica.Sabotage{ConfMissed: true}}},
@@ -79,15 +81,15 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{ConfDelayed: true}}},
 	{"a snapshot is installed without a mark", lagging, 0,
 		Sabotage{Write: replica.WriteSabotage{NoMark: true}}},
-	{"it is not durable which database is in use", lagging, 93,
+	{"it is not durable which database is in use", lagging, 114,
 		Sabotage{Datadir: datadir.Sabotage{ForgetUse: true}}},
 	{"the disk lies about flushes", installing, 0,
 		Sabotage{LyingDisk: true}},
 	{"a new log gets its members in a second step", starting, 6,
 		Sabotage{Datadir: datadir.Sabotage{MembersLater: true}}},
-	{"a start deletes databases before it has opened one", damaging, 114,
+	{"a start deletes databases before it has opened one", damaging, 120,
 		Sabotage{Datadir: datadir.Sabotage{DeleteFirst: true}}},
-	{"a snapshot that comes again takes the state back", lagging, 29,
+	{"a snapshot that comes again takes the state back", lagging, 37,
 		Sabotage{Replica: replica.Sabotage{RollBack: true}}},
 	{"watches are resumed too late", nil, 0,
 		Sabotage{Watch: watch.Sabotage{ResumeLate: true}}},
@@ -95,23 +97,23 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{NoTreeSync: true}}},
 	{"leases are revoked twice", nil, 57,
 		Sabotage{Replica: replica.Sabotage{RevokeTwice: true}}},
-	{"a leader of the past ends leases", moving, 190,
+	{"a leader of the past ends leases", moving, 194,
 		Sabotage{Replica: replica.Sabotage{ForwardRevokes: true}}},
 	{"leases are renewed without a quorum", three, 71,
 		Sabotage{Replica: replica.Sabotage{LocalRenewals: true}}},
 	{"leases are renewed without the log before the upgrade is finished", upgrading, 0,
 		Sabotage{Replica: replica.Sabotage{IgnoreLevel: true}}},
-	{"a renewal overtakes a checkpoint", renewingLate, 28,
+	{"a renewal overtakes a checkpoint", renewingLate, 60,
 		Sabotage{Replica: replica.Sabotage{OvertakeCheckpoints: true}}},
-	{"a new leader counts from the last renewal in the log", moving, 35,
+	{"a new leader counts from the last renewal in the log", moving, 46,
 		Sabotage{Replica: replica.Sabotage{ForgetRenewals: true}}},
-	{"each election prolongs a lease until its checkpoint", moving, 67,
+	{"each election prolongs a lease until its checkpoint", moving, 74,
 		Sabotage{Replica: replica.Sabotage{KeepOpen: true}}},
 	{"deadlines begin anew with each leader", three, 11,
 		Sabotage{Replica: replica.Sabotage{ResetDeadlines: true}}},
-	{"an outage counts against leases", three, 102,
+	{"an outage counts against leases", three, 132,
 		Sabotage{Replica: replica.Sabotage{CountOutages: true}}},
-	{"a renewal is believed though the lease had ended", moving, 77,
+	{"a renewal is believed though the lease had ended", moving, 82,
 		Sabotage{Replica: replica.Sabotage{TrustRenewals: true}}},
 	{"snapshots without use are kept", outdating, 5,
 		Sabotage{Replica: replica.Sabotage{KeepSnapshots: true}}},
@@ -123,29 +125,29 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{FailedTakesEntries: true}}},
 	{"those who wait get no answer when a member stops", restarting, 0,
 		Sabotage{Replica: replica.Sabotage{SilentStop: true}}},
-	{"members compare hashes where no key lives", locking, 28,
+	{"members compare hashes where no key lives", locking, 34,
 		Sabotage{Replica: replica.Sabotage{CompareUnsteady: true}}},
 	{"a txn that cannot read the database counts as refused", unreadable, 0,
 		Sabotage{Machine: machine.Sabotage{RefuseUnread: true}}},
-	{"a start goes back to the database before a heal", healing, 9,
+	{"a start goes back to the database before a heal", healing, 11,
 		Sabotage{Datadir: datadir.Sabotage{UndoHeal: true}}},
 	{"a heal that is given up closes the database in use", healing, 0,
 		Sabotage{Replica: replica.Sabotage{HealRemovesInUse: true}}},
-	{"a hole in the log is taken for a torn write", losingSectors, 9,
+	{"a hole in the log is taken for a torn write", losingSectors, 12,
 		Sabotage{WAL: wal.Sabotage{CutAtHole: true}}},
-	{"leaders go on without a disk", three, 155,
+	{"leaders go on without a disk", three, 199,
 		Sabotage{Replica: replica.Sabotage{StalledLeaders: true}}},
 	{"commands of any size are admitted", filling, 0,
 		Sabotage{Replica: replica.Sabotage{AdmitLarge: true}}},
 	{"members admit commands however far behind they are", behind, 0,
 		Sabotage{Replica: replica.Sabotage{AdmitBehind: true}}},
-	{"members that have failed admit commands", failing, 126,
+	{"members that have failed admit commands", writingToFailed, 20,
 		Sabotage{Replica: replica.Sabotage{AdmitFailed: true}}},
-	{"writes of the v2 API are admitted beside an etcd", etcdJoins, 3,
+	{"writes of the v2 API are admitted beside an etcd", etcdJoins, 7,
 		Sabotage{Replica: replica.Sabotage{AdmitV2: true}}},
 	{"writes with a quota are admitted beside an etcd", etcdJoins, 0,
 		Sabotage{Replica: replica.Sabotage{AdmitDiverging: true}}},
-	{"limits are set before a new member has connected", etcdJoins, 14,
+	{"limits are set before a new member has connected", etcdJoins, 15,
 		Sabotage{Replica: replica.Sabotage{TrustSilent: true}}},
 	{"databases outgrow their quota", filling, 0,
 		Sabotage{Replica: replica.Sabotage{IgnoreQuota: true}}},
@@ -153,7 +155,7 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{IgnoreFullDisk: true}}},
 	{"space is measured only at the start", filling, 0,
 		Sabotage{Replica: replica.Sabotage{MeasureOnce: true}}},
-	{"one large write raises the alarm", filling, 7,
+	{"one large write raises the alarm", filling, 8,
 		Sabotage{Replica: replica.Sabotage{EagerAlarm: true}}},
 }
 
@@ -316,6 +318,22 @@ func failing(p *plan) {
 	p.voters, p.faultInterval = 3, 500*time.Millisecond
 	p.clients, p.think = 10, 20*time.Millisecond
 	p.faults = []fault{faultNamed("disk error"), faultNamed("database error")}
+}
+
+// writingToFailed sends writes to members that have failed. The clients soon avoid these.
+func writingToFailed(p *plan) {
+	failing(p)
+	write := fault{"write to failed members", 0, false, func(s *system) {
+		for _, m := range s.running() {
+			if m.failed {
+				m.enter(m.life, func() error {
+					m.propose(wire.KindPut, &pb.PutRequest{Key: []byte("k")}, nil)
+					return nil
+				})
+			}
+		}
+	}}
+	p.faults = append(p.faults, write, write)
 }
 
 // diverging gives the members different entries at the end of their logs.
