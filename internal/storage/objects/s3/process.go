@@ -71,9 +71,11 @@ func runCredentialProcess(command string) (processKeys, error) {
 // parseProcessOutput never quotes the output in an error, because it has the secret key.
 func parseProcessOutput(output []byte, now time.Time) (keys processKeys, _ error) {
 	var printed struct {
-		Version                                    int
-		AccessKeyID, SecretAccessKey, SessionToken string
-		Expiration                                 string
+		Version         int
+		AccessKeyID     string
+		SecretAccessKey string
+		SessionToken    string
+		Expiration      string
 	}
 	err := json.Unmarshal(output, &printed)
 	if err != nil || printed.AccessKeyID == "" || printed.SecretAccessKey == "" {
