@@ -141,3 +141,7 @@ tool (
 
 // The version of the main module. With another one, Go compiles Pebble and the server again.
 replace golang.org/x/exp => golang.org/x/exp v0.0.0-20230626212559-97b1e661b5df
+
+// The etcd that this module builds must be the real one. With cairn's newer gateway library, it
+// would drop the headers Grpc-Metadata-*.
+replace github.com/grpc-ecosystem/grpc-gateway/v2 => github.com/grpc-ecosystem/grpc-gateway/v2 v2.29.0
