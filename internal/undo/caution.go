@@ -53,7 +53,7 @@ func (p *Plan) NeedsPause() bool {
 // PauseEndsStore reports whether the controllers share a process with the store, as in k3s. Each
 // server of k3s keeps its certificate in this Secret.
 func PauseEndsStore(ctx context.Context, c *client.Client, root kube.Root) (bool, error) {
-	kv, err := GetOne(ctx, c, root.Key("secrets", "kube-system", "k3s-serving"),
+	kv, err := GetOne(ctx, c, root.Key(kube.Secrets, "kube-system", "k3s-serving"),
 		client.WithKeysOnly())
 	return kv != nil, err
 }

@@ -29,9 +29,10 @@ func NewObjectSet() *ObjectSet {
 type Targets struct {
 	Root kube.Root
 	Keys []kube.Key
-	// Along has further objects of the same mistake, and Releases stands for all objects of these.
-	Along    []kube.Key
-	Releases []kube.Release
+	// Along has further objects of the same mistake. Records are of Helm, and stand for all records
+	// and objects of their releases.
+	Along   []kube.Key
+	Records []kube.Key
 
 	Related func(kube.Key) bool // limits the objects to look at
 	Selects func(kube.Key) bool // applies the user's patterns
@@ -52,15 +53,17 @@ func (s *ObjectSet) Collect(moment bulk.KeyStream, t Targets) (Collected, error)
 	all, family := bulk.Spool{Order: bulk.ByKey}, kube.Family{}
 	defer all.Close()
 	found := Collected{Values: map[kube.Key][]byte{}}
+	releases := newReleaseFinder(t.Records)
 	err := bulk.EachKey(moment, func(kv *client.KeyValue) error {
 		k := t.Root.Parse(string(kv.Key))
 		if !t.Related(k) {
 			return nil
 		}
 		o := kube.Decode(kv.Value)
-		if t.has(k, o) {
+		if slices.Contains(t.Keys, k) || slices.Contains(t.Along, k) {
 			found.Values[k] = kv.Value
 		}
+		releases.add(k, o, kv.Value)
 		family[k] = o.Metadata()
 		return all.Add(bulk.Restoring(kv))
 	})
@@ -68,6 +71,7 @@ func (s *ObjectSet) Collect(moment bulk.KeyStream, t Targets) (Collected, error)
 		return found, err
 	}
 
+	maps.Copy(found.Values, releases.values())
 	tops := slices.Collect(maps.Keys(found.Values))
 	below, above := family.Below(tops...), family.Above(tops...)
 	remadeBy := map[string]string{} // a folder, by the UID of the workload
@@ -82,7 +86,7 @@ func (s *ObjectSet) Collect(moment bulk.KeyStream, t Targets) (Collected, error)
 		case t.IsNamed(k):
 		case t.SkipsRevisions && slices.ContainsFunc(family[k].Owners, remakes):
 			s.remade[family[k].UID] = true
-		case k.IsNamespace() && !t.Related(kube.Key{Folder: "configmaps", Namespace: k.Name}):
+		case k.IsNamespace() && !t.Related(kube.Key{Folder: kube.ConfigMaps, Namespace: k.Name}):
 			s.Emptied[k] = true
 		}
 	}
@@ -105,27 +109,18 @@ func (s *ObjectSet) Collect(moment bulk.KeyStream, t Targets) (Collected, error)
 	return found, err
 }
 
-func (t Targets) has(k kube.Key, o kube.Object) bool {
-	release, isRecord := kube.RecordOf(k)
-	if t.Releases != nil && !isRecord && !o.Controlled() { // controllers copy annotations
-		release = o.Release()
-	}
-	return slices.Contains(t.Keys, k) || slices.Contains(t.Along, k) ||
-		slices.Contains(t.Releases, release)
-}
-
 // takeAlong reports whether Kubernetes deletes an object with a target, although it names no owner,
 // and nobody makes it anew: the Endpoints of a Service without a selector, or the token of a
 // ServiceAccount.
 func (c Collected) takeAlong(k kube.Key, value string) bool {
-	switch k.Folder {
-	case "services/endpoints":
+	switch k.Kind().EndsWith {
+	case kube.Services:
 		k.Folder = kube.Services
 		service, err := manifest.Decode(c.Values[k])
 		return err == nil && len(service.Map("spec", "selector")) == 0
-	case "secrets":
+	case kube.ServiceAccounts:
 		for target, account := range c.Values {
-			if target.Folder != "serviceaccounts" || target.Namespace != k.Namespace {
+			if target.Folder != kube.ServiceAccounts || target.Namespace != k.Namespace {
 				continue
 			}
 			secret, _ := manifest.Decode([]byte(value))
@@ -142,20 +137,17 @@ func (c Collected) takeAlong(k kube.Key, value string) bool {
 // alone. Without such objects, the undo needs no pause. A rollout that is paused or half done
 // depends on the old ones.
 func remadeFolder(k kube.Key, value []byte) string {
+	products := k.Kind().Makes
+	if products.Folder == "" {
+		return ""
+	}
 	o, _ := manifest.Decode(value)
 	status := o.Map("status")
-	equal := func(a, b string) bool { return fmt.Sprint(status[a]) == fmt.Sprint(status[b]) }
-	switch {
-	case k.Folder == "deployments" && o.Map("spec")["paused"] != true &&
-		equal("replicas", "updatedReplicas"):
-		return "replicasets"
-	case k.Folder == "statefulsets" && equal("currentRevision", "updateRevision"),
-		k.Folder == "daemonsets":
-		return "controllerrevisions"
-	case k.Folder == "cronjobs":
-		return "jobs"
+	if o.Map("spec")["paused"] == true ||
+		fmt.Sprint(status[products.Settled[0]]) != fmt.Sprint(status[products.Settled[1]]) {
+		return ""
 	}
-	return ""
+	return products.Folder
 }
 
 // FindRemade follows the last Collect.
@@ -163,8 +155,8 @@ func (s *ObjectSet) FindRemade(root kube.Root) (err error) {
 	for known := -1; err == nil && known < len(s.remade); { // one level of owners in each round
 		known = len(s.remade)
 		err = s.Old.Each(func(w bulk.Write) error {
-			folder, o := root.Parse(w.Key).Folder, kube.Decode([]byte(w.Value))
-			stale := folder == "pods" || folder == "endpointslices" // the containers are gone
+			o := kube.Decode([]byte(w.Value))
+			stale := root.Parse(w.Key).Kind().Remade == kube.AlwaysRemade
 			if (stale && o.Controlled()) || s.IsRemade(o) {
 				s.remade[o.UID] = true
 			}

@@ -53,7 +53,10 @@ func written(w bulk.Write) checks.Value {
 func (r *Review) Add(w bulk.Write, live *client.KeyValue) error {
 	k := r.root.Parse(w.Key)
 	if live != nil && !w.Delete {
-		value := intent.Reset(k, []byte(w.Value), live.Value)
+		value, kept := intent.Reset(k, []byte(w.Value), live.Value)
+		if kept != nil && !intent.IsOwn(k, kube.Decode(value), value) {
+			r.Note(k, checks.KeptByReset(kept))
+		}
 		if w.Lease == live.Lease && intent.OnlyStatusDiffers(w.Key, live.Value, value) {
 			return nil
 		}
@@ -150,7 +153,7 @@ func (r *Review) claimBefore(k kube.Key, w bulk.Write) (_ kube.Key, found bool) 
 	case kube.Volumes:
 		uid, retained := r.planned[k].Claim()
 		return r.planned[k].ClaimKey(), uid != "" && !retained
-	case "statefulsets":
+	case kube.StatefulSets:
 		for _, claim := range written(w).MountedClaims(k) {
 			if v := r.planned[claim]; v.Exists() {
 				return claim, v.Owners == nil // the collector must not see it before its owner

@@ -21,6 +21,7 @@ type uninstallFinder struct {
 	all     []*uninstall
 	open    map[kube.Release]*uninstall
 	latest  map[string]kube.Release // by namespace: that with the last mark
+	unsure  map[string]kube.Release // by name: that with the last mark in an unreadable record
 	created map[string]bool         // the records that Helm has created, and not yet written again
 }
 
@@ -37,7 +38,7 @@ func joinUninstalls(lists [Creation + 1][]request) [Creation + 1][]request {
 	}
 	slices.SortFunc(ordered, func(a, b *request) int { return cmp.Compare(a.revision, b.revision) })
 	f := uninstallFinder{open: map[kube.Release]*uninstall{}, latest: map[string]kube.Release{},
-		created: map[string]bool{}}
+		unsure: map[string]kube.Release{}, created: map[string]bool{}}
 	for _, r := range ordered {
 		f.add(r)
 	}
@@ -73,6 +74,9 @@ func (f *uninstallFinder) add(r *request) {
 	if guessed {
 		release = f.latest[r.root.Parse(r.key).Namespace]
 	}
+	if !r.helm.IsRecord && r.kind == Deletion && f.open[release] == nil {
+		release = f.unsureReleaseFor(r)
+	}
 	u := f.open[release]
 
 	switch {
@@ -95,12 +99,25 @@ func (f *uninstallFinder) add(r *request) {
 	}
 }
 
+// unsureReleaseFor returns the release for a deleted object whose own one has no mark. An encrypted
+// record hides its namespace, so a mark with the same name just before it counts, too.
+func (f *uninstallFinder) unsureReleaseFor(r *request) kube.Release {
+	own := r.helm.Release
+	candidate := f.unsure[own.Name]
+	u := f.open[candidate]
+	if own.Name == "" || u == nil || u.endsLongBefore(r) {
+		return kube.Release{}
+	}
+	f.latest[own.Namespace] = candidate // for its encrypted objects there
+	return candidate
+}
+
 func (f *uninstallFinder) addRecordWrite(r *request, u *uninstall) {
 	release := r.helm.Release
 	// The first write after the creation belongs to the install or the upgrade.
 	mayMark := r.helm.Uninstalls || (r.objectKind == "" && !f.created[r.key])
 	f.created[r.key] = r.kind == Creation
-	namesRelease := func(part *request) bool { return part.helm.Release == release }
+	namesRelease := func(part *request) bool { return part.helm.Release.Name == release.Name }
 
 	switch {
 	case r.kind == Creation || !mayMark:
@@ -111,6 +128,9 @@ func (f *uninstallFinder) addRecordWrite(r *request, u *uninstall) {
 	default:
 		u = &uninstall{parts: []*request{r}, certain: r.helm.Uninstalls}
 		f.all, f.open[release], f.latest[release.Namespace] = append(f.all, u), u, release
+		if r.helm.Unsure {
+			f.unsure[release.Name] = release
+		}
 	}
 }
 

@@ -30,9 +30,6 @@ type objectName struct {
 	Name      string `json:"name"`
 }
 
-// encryptedKinds has the kinds that clusters usually encrypt, by their folders.
-var encryptedKinds = map[string]string{"secrets": "Secret", "configmaps": "ConfigMap"}
-
 // hasName reports whether each word of a text is the kind of an object, or the start of
 // its namespace, its name, or its Helm release.
 func hasName(key string, v intent.Verdict, text string) bool {
@@ -54,7 +51,7 @@ func nameOf(root kube.Root, key, kind string) *objectName {
 	}
 	k := root.Parse(key)
 	kind = strings.Clone(kind[:min(len(kind), maxKindBytes)])
-	return &objectName{cmp.Or(kind, encryptedKinds[k.Folder], k.Resource()), k.Namespace, k.Name}
+	return &objectName{cmp.Or(kind, k.Kind().Name, k.Resource()), k.Namespace, k.Name}
 }
 
 // objectOf returns nil for a plain key.

@@ -20,83 +20,17 @@ type resource struct {
 	namespaced bool
 }
 
-// builtInKinds has the kinds of each group, in the form SINGULAR[,SHORT...][=FOLDER]. The usual
-// folder is the plural. A kind that is missing here is found by its folder.
-var builtInKinds = []struct {
-	group         string
-	namespaced    string
-	clusterScoped string
-}{
-	{"", `configmap,cm endpoints,ep=services/endpoints event,ev limitrange,limits pod,po
-		persistentvolumeclaim,pvc podtemplate replicationcontroller,rc=controllers secret
-		resourcequota,quota serviceaccount,sa service,svc=services/specs`,
-		"namespace,ns node,no=minions persistentvolume,pv"},
-	{"admissionregistration.k8s.io", "", `mutatingwebhookconfiguration mutatingadmissionpolicy
-		mutatingadmissionpolicybinding validatingwebhookconfiguration validatingadmissionpolicy
-		validatingadmissionpolicybinding`},
-	{"apiextensions.k8s.io", "", "customresourcedefinition,crd,crds=" + kube.Definitions},
-	{"apiregistration.k8s.io", "", "apiservice=" + kube.APIServices},
-	{"apps", "controllerrevision daemonset,ds deployment,deploy replicaset,rs statefulset,sts", ""},
-	{"autoscaling", "horizontalpodautoscaler,hpa", ""},
-	{"batch", "cronjob,cj job", ""},
-	{"certificates.k8s.io", "podcertificaterequest",
-		"certificatesigningrequest,csr clustertrustbundle"},
-	{"coordination.k8s.io", "lease leasecandidate", ""},
-	{"discovery.k8s.io", "endpointslice", ""},
-	{"events.k8s.io", "event,ev", ""},
-	{"flowcontrol.apiserver.k8s.io", "", "flowschema prioritylevelconfiguration"},
-	{"networking.k8s.io", "ingress,ing=ingress networkpolicy,netpol",
-		"ingressclass ipaddress,ip servicecidr"},
-	{"node.k8s.io", "", "runtimeclass"},
-	{"policy", "poddisruptionbudget,pdb", "podsecuritypolicy,psp=podsecuritypolicy"},
-	{"rbac.authorization.k8s.io", "role rolebinding", "clusterrole clusterrolebinding"},
-	{"resource.k8s.io", "resourceclaim resourceclaimtemplate", "deviceclass resourceslice"},
-	{"scheduling.k8s.io", "", "priorityclass,pc"},
-	{"storage.k8s.io", "csistoragecapacity",
-		"csidriver csinode storageclass,sc volumeattachment volumeattributesclass,vac"},
-
-	{"apps.openshift.io", "deploymentconfig,dc", ""},
-	{"build.openshift.io", "build buildconfig,bc", ""},
-	{"image.openshift.io", "imagestream,is", "image"},
-	{"route.openshift.io", "route", ""},
-	{"template.openshift.io", "template templateinstance", ""},
-	{"user.openshift.io", "", "group identity=useridentities user"},
-}
-
 // categoryAll is what "kubectl get all" lists.
 const categoryAll = "po,rc,svc,ds,deploy,rs,sts,hpa,cj,job"
 
-func pluralOf(singular string) string {
-	switch {
-	case singular == "endpoints":
-		return singular
-	case strings.HasSuffix(singular, "s"):
-		return singular + "es"
-	case strings.HasSuffix(singular, "y"):
-		return strings.TrimSuffix(singular, "y") + "ies"
-	}
-	return singular + "s"
-}
-
 func builtInResources(root kube.Root) (all []resource) {
-	for _, row := range builtInKinds {
-		prefix := ""
-		if strings.HasSuffix(row.group, ".openshift.io") {
-			prefix = kube.OpenShiftKinds
-		}
-		if prefix != "" && root != kube.OpenShiftRoot {
+	for _, kind := range kube.Kinds() {
+		if kind.Name == "" || (kind.IsOfOpenShift() && root != kube.OpenShiftRoot) {
 			continue
 		}
-		for i, kinds := range []string{row.namespaced, row.clusterScoped} {
-			for kind := range strings.FieldsSeq(kinds) {
-				list, folder, _ := strings.Cut(kind, "=")
-				names := strings.Split(list, ",")
-				plural := pluralOf(names[0])
-				all = append(all, resource{folder: prefix + cmp.Or(folder, plural),
-					group: row.group,
-					names: append([]string{plural}, names...), namespaced: i == 0})
-			}
-		}
+		names := []string{kind.Plural(), strings.ToLower(kind.Name)}
+		all = append(all, resource{folder: kind.Folder, group: kind.Group,
+			names: append(names, strings.Fields(kind.Short)...), namespaced: !kind.Cluster})
 	}
 	return all
 }

@@ -18,7 +18,7 @@ func (n *objectUndo) relativesOf(
 		return func(k kube.Key) bool { return slices.Contains(all.Keys, k) }, nil
 	}
 	keys := slices.Concat(all.Keys, all.Along)
-	homes := map[string]bool{"": all.Releases != nil} // no owner reaches into another namespace
+	homes := map[string]bool{"": all.Records != nil} // no owner reaches into another namespace
 	for _, k := range keys {
 		if k.IsNamespace() && (!n.cascade || n.named != nil) {
 			k.Namespace = k.Name
@@ -28,13 +28,12 @@ func (n *objectUndo) relativesOf(
 	near := func(k kube.Key) bool {
 		return k.Folder != "" && (homes[""] || k.Namespace == "" || homes[k.Namespace])
 	}
-	if t.Backup == nil || t.key.IsNamespace() || len(keys) > 1 || all.Releases != nil {
+	if t.Backup == nil || t.key.IsNamespace() || len(keys) > 1 || all.Records != nil {
 		return near, nil
 	}
 	// One more pass over a backup is much cheaper than sorting all these objects.
 	graph := nameGraph{owners: map[string][]string{}, owned: map[string][]string{}}
-	wholeFolders := map[string]bool{kube.Definitions: true,
-		"secrets": t.key.Folder == "serviceaccounts"}
+	wholeFolders := map[string]bool{kube.Definitions: true}
 	var buffer []byte
 	err := t.Backup.Values(ctx, func(key, value string) {
 		k := n.root.Parse(key)
@@ -59,7 +58,8 @@ func (n *objectUndo) relativesOf(
 		}
 	}
 	return func(k kube.Key) bool {
-		return near(k) && (below[k.Name] || above[k.Name] || wholeFolders[k.Folder])
+		return near(k) && (below[k.Name] || above[k.Name] || wholeFolders[k.Folder] ||
+			k.Kind().EndsWith == t.key.Folder)
 	}, err
 }
 

@@ -51,7 +51,7 @@ func (n *objectUndo) findUninstallMoment(
 func (n *objectUndo) addRelease(
 	ctx context.Context, t *target, wanted *planner.Targets,
 ) (added bool, _ error) {
-	release, isRecord := kube.RecordOf(t.key)
+	_, isRecord := kube.RecordOf(t.key)
 	if !isRecord || n.named == nil || n.named.onlyNamed() {
 		return false, nil
 	}
@@ -63,7 +63,7 @@ func (n *objectUndo) addRelease(
 			wanted.Along = append(wanted.Along, n.root.Parse(subject.Key))
 		}
 	case t.Backup != nil:
-		wanted.Releases = append(wanted.Releases, release)
+		wanted.Records = append(wanted.Records, t.key)
 	default:
 		return false, err
 	}

@@ -33,20 +33,26 @@ func (u *undo) flagsOfReverse(cmd *cobra.Command) string {
 	return flags
 }
 
-// noteRunningRelease takes a live object. An uninstall would delete it, although the undo has not
-// brought it back.
-func (n *objectUndo) noteRunningRelease(now *client.KeyValue) {
-	if !slices.ContainsFunc(n.targets, func(t *target) bool { return t.isRelease }) {
-		return
-	}
-	if o := kube.Decode(now.Value); !o.Deleting && !o.Controlled() {
-		n.running[o.Release()] = true
+// noteObjectOfRelease finds the releases that an uninstall would not take back. It would delete a
+// live object, although the undo has not brought that back. And Helm looks for the objects in the
+// namespace of the record.
+func (n *objectUndo) noteObjectOfRelease(then, now *client.KeyValue) {
+	for _, t := range n.targets {
+		if !t.isRelease {
+			continue
+		}
+		name, _ := kube.RecordOf(t.key)
+		was, is := kube.Decode(then.Value), kube.Decode(now.GetValue())
+		runs := is.Release() == kube.Release{Namespace: t.key.Namespace, Name: name} &&
+			!is.Deleting && !is.Controlled()
+		isApart := was.Release().Name == name && was.Release().Namespace != t.key.Namespace
+		n.unremovable[t.key] = n.unremovable[t.key] || runs || isApart
 	}
 }
 
 // revives reports whether a write takes back the deletion of a target, or of one of its owners.
 func (n *objectUndo) revives(k kube.Key, w bulk.Write) bool {
-	if release, isRecord := kube.RecordOf(k); isRecord && n.running[release] {
+	if n.unremovable[k] {
 		return false
 	}
 	for _, t := range n.targets {
@@ -74,8 +80,8 @@ func (n *objectUndo) adviseReverse(done bulk.Outcome) {
 	var commands []string
 	for _, k := range revived {
 		line := "kubectl delete " + layout.ShellKey(k.String())
-		if release, isRecord := kube.RecordOf(k); isRecord && n.targetOf(k).isRelease {
-			line = "helm uninstall " + layout.ShellKey(release.Name)
+		if name, isRecord := kube.RecordOf(k); isRecord && n.targetOf(k).isRelease {
+			line = "helm uninstall " + layout.ShellKey(name)
 		}
 		if k.Namespace != "" {
 			line += " --namespace " + layout.ShellKey(k.Namespace)

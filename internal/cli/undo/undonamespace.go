@@ -38,7 +38,8 @@ type objectUndo struct {
 	revived []kube.Key       // the targets and their owners that the plan brings back
 	shown   bulk.Spool       // the writes, for the diffs
 
-	running map[kube.Release]bool // those of which an object was not deleted
+	// unremovable has the records of the targets for which "helm uninstall" is no way back.
+	unremovable map[kube.Key]bool
 }
 
 type kindCount struct {
@@ -289,11 +290,11 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	r := n.plan.ReviewOf(ctx, n.root)
 	r.ReusePast(n.review)
 	n.review = r
-	n.running = map[kube.Release]bool{}
+	n.unremovable = map[kube.Key]bool{}
 	old := n.objects.Old.Keys()
 	err = bulk.JoinKeys(old, n.present(ctx), func(then, now *client.KeyValue) error {
-		if then != nil && now != nil {
-			n.noteRunningRelease(now)
+		if then != nil {
+			n.noteObjectOfRelease(then, now)
 		}
 		if then == nil || now != nil && bytes.Equal(then.Value, now.Value) {
 			return nil
@@ -357,7 +358,7 @@ func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue
 	if intent.SameContent(then.Value, now.GetValue()) {
 		return nil // the present status is the better one
 	}
-	if k.Folder == "events" || (n.objects.IsRemade(was) && !overwritten) {
+	if k.Folder == kube.Events || (n.objects.IsRemade(was) && !overwritten) {
 		if n.leftOut[k.Resource()]++; k.Folder == kube.Claims {
 			r.Note(k, []checks.Finding{{Text: checks.Subject + " belongs to a Pod that is left out. " +
 				"The new Pod gets an empty volume"}})

@@ -63,18 +63,15 @@ func keepsAllocations(c Change, in Cluster) []Finding {
 		}
 	}
 
-	why, verb := strings.Join(reasons, ", and "), "create"
+	why := strings.Join(reasons, ", and ")
 	switch {
 	case reasons == nil:
 		return nil
 	case blocked[kube.VolumePool]: // a new one would be empty
 		return find(Refuse, Subject, ": ", why, ". Use that claim, which has the data now")
-	case c.Live.Exists():
-		verb = "replace"
 	}
 	return find(Refuse, Subject, ": ", why, ". To let Kubernetes choose anew: ",
-		in.Command("get", true, c.Key), " -o json | kubectl patch --local -f - -o json --type json ",
-		"-p '[", strings.Join(removals, ","), "]' | kubectl ", verb, " -f -")
+		kubectlLine(c, in, removals))
 }
 
 // reservesNodePorts says whether the plan can note the ports in the bitmap of the API servers.

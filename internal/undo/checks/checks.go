@@ -109,12 +109,15 @@ var table = []struct {
 	{"", startsNoDeletion},
 	{kube.Claims, displacedClaim},
 	{"", displacedOwner},
-	{"statefulsets", keepsReplicas},
-	{"statefulsets", resetsHidden},
+	{kube.StatefulSets, keepsReplicas},
+	{kube.StatefulSets, resetsHidden},
 	{kube.Claims, resetsHidden},
 	{kube.Volumes, keepsVolume},
-	{"leases", keepsHolder},
+	{kube.Leases, keepsHolder},
 	{"", keepsClusterState},
+	// Would the API server make the same update?
+	{"", staysInLimits},
+	{"", needsConversion},
 	{"", keepsStatus},
 	// Will it be collected again?
 	{"", wasDeleting},
@@ -126,11 +129,10 @@ var table = []struct {
 	{kube.Claims, findsVolume},
 	{"", hasClaims},
 	// What will it start?
-	{"jobs", startsJob},
-	{"cronjobs", startsCronJob},
-	{"pods", startsPod},
-	{"rolebindings", grantsAccess},
-	{"clusterrolebindings", grantsAccess},
+	{kube.Jobs, startsJob},
+	{kube.CronJobs, startsCronJob},
+	{kube.Pods, startsPod},
+	{"", grantsAccess},
 	{"", revivesRelease},
 }
 
@@ -158,7 +160,7 @@ func JudgeAlone(c Change) []Finding {
 		return found
 	}
 	if c.Old.Kind == "" || c.displaces() || c.Key.Folder == kube.Volumes ||
-		startsNoDeletion(c, nil) != nil || keepsReplicas(c, nil) != nil {
+		startsNoDeletion(c, nil) != nil || keepsReplicas(c, nil) != nil || c.refusedField() != "" {
 		return find(Refuse, Subject, ": the change may do harm, and cairn cannot check that, because ",
 			why, ". Repeat the undo as a user who may")
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
-	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -77,7 +76,7 @@ func displacedOwner(c Change, in Cluster) []Finding {
 		return nil
 	}
 	if c.Live.hidden() || encryptsAll(kube.Claims, in) {
-		if c.Key.Folder == "secrets" || c.Key.Folder == "configmaps" {
+		if c.Key.Kind().OnlyData {
 			return nil // they own no volumes
 		}
 		return find(Refuse, Subject, ": the live object or the claims are encrypted, so cairn cannot ",
@@ -183,21 +182,6 @@ func keepsClusterState(c Change, in Cluster) []Finding {
 	case c.Key.Folder == kube.NodePortMap.Folder,
 		c.Key == kube.SystemNamespace && c.Old.Exists() && in.Foreign():
 		return find(Skip, Subject, ": the API server maintains it for the present cluster")
-	}
-	return nil
-}
-
-// keepsStatus says what follows where intent.Reset cannot edit the bytes.
-func keepsStatus(c Change, _ Cluster) []Finding {
-	switch {
-	case !c.Old.Exists() || !c.Live.Exists() || c.displaces():
-	case c.Key.Folder == "secrets" || c.Key.Folder == "configmaps": // they have no status
-	case c.Old.hidden():
-		return find(Write, Subject, " is encrypted, so its status and its generation go back, ",
-			"too, and its controller may not act. To make it act, change the spec with kubectl")
-	case !intent.CanKeepStatus(c.Old.Object, c.Live.Object):
-		return find(Write, Subject, " shows its old status until its controller writes a new one: ",
-			"the live one has a version or an encoding that cairn cannot copy")
 	}
 	return nil
 }

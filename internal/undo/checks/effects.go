@@ -108,7 +108,8 @@ func startsPod(c Change, in Cluster) []Finding {
 // grantsAccess is silent if the binding has gone with its namespace: then nobody has revoked it.
 func grantsAccess(c Change, in Cluster) []Finding {
 	namespace := kube.Key{Folder: kube.Namespaces, Name: c.Key.Namespace}
-	if !c.Old.Exists() || namespace.Name != "" && !in.Live(namespace).Stays() {
+	if !c.Key.Kind().GrantsAccess || !c.Old.Exists() ||
+		namespace.Name != "" && !in.Live(namespace).Stays() {
 		return nil
 	}
 	return find(Write, Subject, " will grant access again. If that was revoked on purpose, use --exclude")
@@ -150,16 +151,17 @@ func findsVolume(c Change, in Cluster) []Finding {
 
 // revivesRelease covers the record of a Helm release. Helm cannot upgrade one that has its mark.
 func revivesRelease(c Change, _ Cluster) []Finding {
-	release, isRecord := kube.RecordOf(c.Key)
+	_, isRecord := kube.RecordOf(c.Key)
 	switch {
 	case !isRecord:
 	case c.Old.ReleaseStatus() == "uninstalling":
 		return find(Refuse, Subject, ": Helm had begun to uninstall the release, and could not ",
-			"upgrade it. Name an earlier moment, which `cairn kube history -n ", release.Namespace,
+			"upgrade it. Name an earlier moment, which `cairn kube history -n ", c.Key.Namespace,
 			"` finds")
 	case c.Old.hidden():
 		return find(Write, Subject, ": the record is encrypted. If `helm status` does not show ",
-			"the release as deployed afterwards, run `helm rollback`")
+			"the release as deployed afterwards, run `helm rollback`. If the plan lacks objects of ",
+			"the release, name them, too")
 	}
 	return nil
 }

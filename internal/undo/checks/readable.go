@@ -133,7 +133,7 @@ func keepsStoredVersions(c Change, in Cluster) []Finding {
 // hasBackends keeps the API server from calling a Service that is gone. Each request that needs
 // the call would fail.
 func hasBackends(c Change, in Cluster) []Finding {
-	if c.Old.hidden() && strings.HasSuffix(c.Key.Folder, "webhookconfigurations") {
+	if c.Old.hidden() && c.Key.Kind().CallsWebhooks {
 		return find(Write, Subject, " is encrypted. Check yourself that its Services exist: ",
 			"without them, the API server may refuse requests")
 	}

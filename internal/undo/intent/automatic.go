@@ -12,16 +12,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
 )
 
-// ownFolders have only objects that Kubernetes keeps for itself.
-var ownFolders = []string{"ipaddresses", "ranges", "certificatesigningrequests",
-	"podcertificaterequests", "volumeattachments", "csinodes", "csistoragecapacities",
-	"resourceslices", "storageversions", "leasecandidates"}
-
-// remadeFolders have objects that come and go if they have a controller. Other controlled objects,
-// such as claims and Secrets, may hold something that no controller can make again.
-var remadeFolders = []string{"pods", "replicasets", "controllers", "jobs", "endpointslices",
-	"controllerrevisions", "resourceclaims"}
-
 // ownManagers are the programs of Kubernetes, as managedFields names them.
 var ownManagers = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet",
 	"cloud-controller-manager", "clusterrole-aggregation-controller", "k3s",
@@ -51,17 +41,16 @@ func IsOwn(k kube.Key, o kube.Object, value []byte) bool {
 	case kube.APIServices:
 		labels := decode(value).Map("metadata", "labels")
 		return labels["kube-aggregator.kubernetes.io/automanaged"] != nil
-	case endpoints:
+	case kube.Endpoints:
 		return allOwn(writersOf(decode(value)))
-	case "configmaps":
+	case kube.ConfigMaps:
 		return k.Name == "kube-root-ca.crt"
-	case "secrets":
+	case kube.Secrets:
 		return k.Namespace == "kube-system" && strings.HasPrefix(k.Name, "bootstrap-token-")
-	case "jobs":
+	case kube.Jobs:
 		return o.Controlled() || o.Finished() && o.Expires()
 	}
-	return k.IsNoise() || slices.Contains(ownFolders, k.Folder) ||
-		o.Controlled() && slices.Contains(remadeFolders, k.Folder)
+	return k.Kind().Author != kube.People || (o.Controlled() && k.Kind().Remade != kube.NotRemade)
 }
 
 // writer is an entry of managedFields. Its time moves when its manager sets a field.
@@ -77,16 +66,18 @@ func writersOf(o manifest.Object) (all []writer) {
 	entries, _ := o.Map("metadata")["managedFields"].([]any)
 	for _, entry := range entries {
 		fields, _ := entry.(map[string]any)
-		var w writer
-		w.manager, _ = fields["manager"].(string)
-		w.subresource, _ = fields["subresource"].(string)
-		w.time, _ = fields["time"].(string)
-		w.size = len(manifest.Object{"": fields["fieldsV1"]}.JSON())
-		metadata := manifest.Object(fields).Map("fieldsV1", "f:metadata")
-		w.setsOwner = metadata["f:ownerReferences"] != nil
-		all = append(all, w)
+		all = append(all, writerOf(fields))
 	}
 	return all
+}
+
+func writerOf(entry manifest.Object) (w writer) {
+	w.manager, _ = entry["manager"].(string)
+	w.subresource, _ = entry["subresource"].(string)
+	w.time, _ = entry["time"].(string)
+	w.size = len(manifest.Object{"": entry["fieldsV1"]}.JSON())
+	w.setsOwner = entry.Map("fieldsV1", "f:metadata")["f:ownerReferences"] != nil
+	return w
 }
 
 func (w writer) isOwn() bool { return slices.Contains(ownManagers, w.manager) }
@@ -169,7 +160,7 @@ func isOwnWrite(k kube.Key, before, after []byte) bool {
 	oldWriters, writers := writersOf(old), writersOf(now)
 	if before == nil {
 		// An object without fields has no managers.
-		return allOwn(writers) || k.Folder == "serviceaccounts" && k.Name == "default"
+		return allOwn(writers) || (k.Folder == kube.ServiceAccounts && k.Name == "default")
 	}
 	if old == nil || now == nil {
 		return false
@@ -189,7 +180,7 @@ func isOwnWrite(k kube.Key, before, after []byte) bool {
 	for _, o := range []manifest.Object{old, now} {
 		delete(o.Map("metadata"), "finalizers")
 		delete(o.Map("metadata"), "ownerReferences")
-		dropAssigned(o)
+		dropAssigned(k, o)
 		if autoscaled {
 			delete(o.Map("spec"), "replicas")
 		}
@@ -198,17 +189,16 @@ func isOwnWrite(k kube.Key, before, after []byte) bool {
 }
 
 // dropAssigned removes what controllers keep up to date outside of the status.
-func dropAssigned(o manifest.Object) {
+func dropAssigned(k kube.Key, o manifest.Object) {
 	if o["aggregationRule"] != nil {
 		delete(o, "rules")
 	}
-	kind, _ := o["kind"].(string)
 	spec := o.Map("spec")
 	if o["apiVersion"] != "v1" || spec == nil {
 		return
 	}
 
-	for _, name := range kube.AssignedFields(kind) {
+	for _, name := range k.Kind().Update.Assigned {
 		delete(spec, name)
 	}
 	taints, _ := spec["taints"].([]any)

@@ -13,7 +13,6 @@ import (
 const (
 	maxDeletions = 50_000 // that a tracker remembers
 	maxName      = 1024   // bytes of a key or a UID; an API server writes no longer one
-	endpoints    = "services/endpoints"
 )
 
 // RootOf returns the prefix of the API server that has written a value, or "". Below another than
@@ -69,12 +68,15 @@ type Verdict struct {
 type HelmRole struct {
 	Release    kube.Release // that has installed it, or whose record it is
 	IsRecord   bool
+	Unsure     bool // the record is not readable, so the release may have another namespace
 	Uninstalls bool // it is a record or a hook that only an uninstall writes
 }
 
 func helmRoleOf(k kube.Key, o kube.Object) HelmRole {
-	if release, isRecord := kube.RecordOf(k); isRecord {
-		return HelmRole{release, true, strings.HasPrefix(o.ReleaseStatus(), "uninstall")}
+	if _, isRecord := kube.RecordOf(k); isRecord {
+		release, isKnown := o.ReleaseIn(k)
+		return HelmRole{Release: release, IsRecord: true, Unsure: !isKnown,
+			Uninstalls: strings.HasPrefix(o.ReleaseStatus(), "uninstall")}
 	}
 	return HelmRole{Release: o.Release(), Uninstalls: o.IsUninstallHook()}
 }
@@ -151,14 +153,14 @@ func (t *Tracker) causeOf(k kube.Key, o kube.Object, value []byte) Deletion {
 	}
 	// These kinds name no owner, although they end with another object.
 	other := ""
-	switch k.Folder {
-	case endpoints:
+	switch k.Kind().EndsWith {
+	case kube.Services:
 		other = t.root.Key(kube.Services, k.Namespace, k.Name)
-	case kube.Volumes:
+	case kube.Claims:
 		if claim, retained := o.Claim(); !retained {
 			other = claim
 		}
-	case "secrets":
+	case kube.ServiceAccounts:
 		annotations := decode(value).Map("metadata", "annotations")
 		other, _ = annotations["kubernetes.io/service-account.uid"].(string)
 	}

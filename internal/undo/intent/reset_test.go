@@ -1,7 +1,6 @@
 package intent
 
 import (
-	"fmt"
 	"os"
 	"testing"
 
@@ -10,22 +9,17 @@ import (
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
-// FuzzReset checks on real values that a reset edits nothing but the status and the generation.
+// FuzzReset checks on real values that a reset to the same value changes nothing.
 func FuzzReset(f *testing.F) {
 	for _, name := range []string{"replicaset", "replicaset.deflated", "widget", "widget.cbor",
 		"volume", "secret"} {
 		value, err := os.ReadFile("../kube/testdata/" + name)
 		require.NoError(f, err)
 		f.Add(value)
-		if before := decode(value).Map("metadata")["generation"]; before != nil {
-			after := Reset(kube.Key{}, value, value)
-			require.Equal(f, "1 2", fmt.Sprintf("%v %v", before,
-				decode(after).Map("metadata")["generation"]), name)
-			require.True(f, SameContent(value, after), name)
-		}
+		require.Equal(f, value, resetValue(kube.Key{}, value, value), name)
 	}
 	f.Fuzz(func(t *testing.T, value []byte) {
-		old, reset := kube.Decode(value), kube.Decode(Reset(kube.Key{}, value, value))
+		old, reset := kube.Decode(value), kube.Decode(resetValue(kube.Key{}, value, value))
 		require.Equal(t, old.Metadata(), reset.Metadata())
 		k := kube.Key{Folder: "statefulsets"}
 		require.Equal(t, old.MountedClaims(k), reset.MountedClaims(k))
@@ -41,7 +35,7 @@ func TestAResetKeepsABindingButNotATerminatingStatus(t *testing.T) {
 		{kube.Namespaces, "Namespace", `,"deletionTimestamp":"x"`, `,"status":{"phase":"Active"}`,
 			`,"status":{"phase":"Terminating"}`, "Active"},
 	} {
-		got := Reset(kube.Key{Folder: c.folder}, object(c.kind, "a", "", c.old),
+		got := resetValue(kube.Key{Folder: c.folder}, object(c.kind, "a", "", c.old),
 			object(c.kind, "a", c.liveMetadata, c.live))
 		require.Contains(t, string(got), c.want)
 	}
@@ -52,7 +46,7 @@ func TestAResetDefinitionListsTheVersionThatItWillStore(t *testing.T) {
 		return object("CustomResourceDefinition", "a", "",
 			`,"spec":{"versions":[`+versions+`]},"status":{"storedVersions":[`+stored+`]}`)
 	}
-	got := Reset(kube.Key{Folder: kube.Definitions},
+	got := resetValue(kube.Key{Folder: kube.Definitions},
 		definition(`{"name":"v1","storage":true},{"name":"v2"}`, `"v1"`),
 		definition(`{"name":"v2"},{"name":"v3","storage":true}`, `"v2","v3"`))
 	require.Equal(t, []string{"v1", "v2"}, kube.Decode(got).StoredVersions())
@@ -63,7 +57,7 @@ func TestAResetNodeKeepsTheTaintsOfItsState(t *testing.T) {
 		return object("Node", "a", "",
 			`,"spec":{"taints":[{"key":"`+other+`"},{"key":"node.kubernetes.io/`+own+`"}]}`)
 	}
-	got := Reset(kube.Key{Folder: kube.Nodes}, node("unreachable", "gpu"),
+	got := resetValue(kube.Key{Folder: kube.Nodes}, node("unreachable", "gpu"),
 		node("disk-pressure", "wrong"))
 	require.JSONEq(t, string(node("disk-pressure", "gpu")), string(got))
 }
@@ -73,11 +67,11 @@ func TestAResetCopiesNoBytesThatAreNoFittingStatus(t *testing.T) {
 	const settings = "k8s\x00\n\x0f\n\x02v1\x12\x09ConfigMap\x12\x07\n\x00\x1a\x03\n\x01"
 	old := []byte(settings + "a")
 	require.Equal(t, "ConfigMap", kube.Decode(old).Kind)
-	require.Equal(t, old, Reset(kube.Key{}, old, []byte(settings+"b")))
+	require.Equal(t, old, resetValue(kube.Key{}, old, []byte(settings+"b")))
 
 	old, err := os.ReadFile("../kube/testdata/volume")
 	require.NoError(t, err)
 	inJSON := decode(old).JSON()
-	require.Equal(t, old, Reset(kube.Key{}, old, inJSON))
-	require.Equal(t, inJSON, Reset(kube.Key{}, inJSON, old))
+	require.Equal(t, old, resetValue(kube.Key{}, old, inJSON))
+	require.Equal(t, inJSON, resetValue(kube.Key{}, inJSON, old))
 }

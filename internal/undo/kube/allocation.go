@@ -24,25 +24,16 @@ const (
 
 func (a Allocation) String() string { return a.Pool + " " + a.Value }
 
-// allocatedFields has each field of a spec that holds an Allocation.
-var allocatedFields = []struct {
-	folder string
-	pool   string
-	list   field // if set, each of its items has the field
-	field  field
-}{
-	{Services, AddressPool, field{}, field{3, "clusterIP"}},
-	{Services, AddressPool, field{}, field{18, "clusterIPs"}},
-	{Services, NodePortPool, field{1, "ports"}, field{5, "nodePort"}},
-	{Services, NodePortPool, field{}, field{12, "healthCheckNodePort"}},
-	{Nodes, PodRangePool, field{}, field{1, "podCIDR"}},
-	{Nodes, PodRangePool, field{}, field{7, "podCIDRs"}},
-	{Claims, VolumePool, field{}, field{3, "volumeName"}},
+// allocatedField is a field of a spec that holds an Allocation.
+type allocatedField struct {
+	pool  string
+	list  field // if set, each of its items has the field
+	field field
 }
 
 // Allocations returns those of an object in a folder. Two fields may hold the same one.
 func (o Object) Allocations(folder string) (all []Allocation) {
-	for _, row := range allocatedFields {
+	for _, row := range (Key{Folder: folder}).Kind().allocations {
 		add := func(parent node, path string) {
 			for _, n := range parent.all(row.field) {
 				value := n.text()
@@ -56,14 +47,12 @@ func (o Object) Allocations(folder string) (all []Allocation) {
 				}
 			}
 		}
-		switch {
-		case row.folder != folder:
-		case row.list == field{}:
+		if row.list == (field{}) {
 			add(o.body.get(spec), "/spec/")
-		default:
-			for i, item := range o.body.get(spec).all(row.list) {
-				add(item, fmt.Sprintf("/spec/%s/%d/", row.list.name, i))
-			}
+			continue
+		}
+		for i, item := range o.body.get(spec).all(row.list) {
+			add(item, fmt.Sprintf("/spec/%s/%d/", row.list.name, i))
 		}
 	}
 	return all
@@ -79,7 +68,7 @@ func (o Object) Covers(address string) bool {
 }
 
 // NodePortMap is the bitmap in which the API servers note the node ports that they have given out.
-var NodePortMap = Key{Folder: "ranges", Name: "servicenodeports"}
+var NodePortMap = Key{Folder: allocationMaps, Name: "servicenodeports"}
 
 // WithNodePort marks a port in the NodePortMap. ok is false if the map has no place for it.
 func (o Object) WithNodePort(port string) (_ Object, ok bool) {

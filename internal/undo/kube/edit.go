@@ -1,7 +1,6 @@
 package kube
 
 import (
-	"bytes"
 	"slices"
 	"strconv"
 
@@ -9,26 +8,12 @@ import (
 )
 
 var (
-	metadata   = field{1, "metadata"}
-	generation = field{7, "generation"}
-	claimRef   = field{4, "claimRef"}
+	metadata    = field{1, "metadata"}
+	generation  = field{7, "generation"}
+	annotations = field{12, "annotations"}
+	finalizers  = field{14, "finalizers"}
+	claimRef    = field{4, "claimRef"}
 )
-
-// assignedFields are those of a spec that Kubernetes sets once. No request can take them back.
-var assignedFields = map[string][]field{
-	"Pod":                   {{10, "nodeName"}},
-	"PersistentVolumeClaim": {{3, "volumeName"}},
-	"Node":                  {{1, "podCIDR"}, {7, "podCIDRs"}, {3, "providerID"}},
-}
-
-// AssignedFields returns the names of the fields in the spec of a built-in kind that Kubernetes
-// sets once.
-func AssignedFields(kind string) (names []string) {
-	for _, f := range assignedFields[kind] {
-		names = append(names, f.name)
-	}
-	return names
-}
 
 // IsProtobuf reports whether the fields of the stored object have numbers, and no names.
 func (o Object) IsProtobuf() bool { return !o.body.isJSON }
@@ -66,9 +51,8 @@ func (o Object) WithTaintsOf(live Object, takes func(key string) bool) Object {
 		return slices.DeleteFunc(of.body.get(spec).all(taints),
 			func(n node) bool { return takes(n.get(field{1, "key"}).text()) != taken })
 	}
-	same := func(a, b node) bool { return bytes.Equal(a.data, b.data) }
 	if o.IsProtobuf() != live.IsProtobuf() ||
-		slices.EqualFunc(part(o, true), part(live, true), same) {
+		slices.EqualFunc(part(o, true), part(live, true), node.equals) {
 		return o
 	}
 
@@ -77,41 +61,71 @@ func (o Object) WithTaintsOf(live Object, takes func(key string) bool) Object {
 	return o
 }
 
-// WithAssignmentsOf takes the node of a Pod, the ranges of a Node, and the binding of a volume.
-func (o Object) WithAssignmentsOf(live Object) Object {
-	if o.APIVersion != "v1" || o.IsProtobuf() != live.IsProtobuf() {
-		return o
-	}
-	fields := assignedFields[o.Kind]
-	if o.Kind == "PersistentVolume" {
-		oldClaim, _ := o.Claim()
-		liveClaim, _ := live.Claim()
-		if oldClaim == "" && liveClaim != "" {
-			fields = []field{claimRef}
-		}
-	}
-
-	for _, f := range fields {
-		own, other := o.body.get(spec), live.body.get(spec)
-		if len(other.get(f).data) > 0 && !bytes.Equal(own.raw(f), other.raw(f)) {
-			o.body = o.body.with(spec, own.withFieldOf(other, f))
-		}
+// WithBindingOf gives a PersistentVolume without a claim that of the live one.
+func (o Object) WithBindingOf(live Object) Object {
+	oldClaim, _ := o.Claim()
+	liveClaim, _ := live.Claim()
+	if oldClaim == "" && liveClaim != "" && o.IsProtobuf() == live.IsProtobuf() {
+		o.body = o.body.with(spec, o.body.get(spec).withFieldOf(live.body.get(spec), claimRef))
 	}
 	return o
 }
 
-// WithGenerationAbove leaves a kind without generations as it is.
-func (o Object) WithGenerationAbove(live Object) Object {
-	last := live.body.get(metadata).get(generation).number()
-	if last == 0 {
-		return o
-	}
-	raw := strconv.AppendUint(nil, last+1, 10)
+// Generation returns 0 for a kind without generations.
+func (o Object) Generation() uint64 { return o.body.get(metadata).get(generation).number() }
+
+// WithGeneration sets it.
+func (o Object) WithGeneration(number uint64) Object {
+	raw := strconv.AppendUint(nil, number, 10)
 	if o.IsProtobuf() {
 		raw = protowire.AppendTag(nil, generation.number, protowire.VarintType)
-		raw = protowire.AppendVarint(raw, last+1)
+		raw = protowire.AppendVarint(raw, number)
 	}
 	o.body = o.body.with(metadata, o.body.get(metadata).withRaw(generation, raw))
+	return o
+}
+
+// WithFinalizers replaces all of them.
+func (o Object) WithFinalizers(names []string) Object {
+	if slices.Equal(names, o.Finalizers) {
+		return o
+	}
+	var values []node
+	for _, name := range names {
+		values = append(values, textNode(name, o.body.isJSON))
+	}
+	o.body = o.body.with(metadata, o.body.get(metadata).withAll(finalizers, values))
+	o.Finalizers = names
+	return o
+}
+
+// WithAnnotation sets one.
+func (o Object) WithAnnotation(name, text string) Object {
+	meta, value := o.body.get(metadata), textNode(text, o.body.isJSON)
+	if o.body.isJSON {
+		meta = meta.with(annotations, meta.get(annotations).with(member(name), value))
+	} else {
+		pair := node{}.with(entryKey, node{data: []byte(name)}).with(entryValue, value)
+		meta = meta.withEntry(annotations, name, pair)
+	}
+	o.body = o.body.with(metadata, meta)
+	return o
+}
+
+// WithManagersOf takes some entries of managedFields from a live object of the same encoding, and
+// keeps the others.
+func (o Object) WithManagersOf(live Object, takes func(manager, subresource string) bool) Object {
+	managedFields := field{17, "managedFields"}
+	part := func(of Object, taken bool) []node {
+		return slices.DeleteFunc(of.body.get(metadata).all(managedFields), func(n node) bool {
+			manager, subresource := n.get(field{1, "manager"}), n.get(field{8, "subresource"})
+			return takes(manager.text(), subresource.text()) != taken
+		})
+	}
+	if !slices.EqualFunc(part(o, true), part(live, true), node.equals) {
+		merged := append(part(o, false), part(live, true)...)
+		o.body = o.body.with(metadata, o.body.get(metadata).withAll(managedFields, merged))
+	}
 	return o
 }
 

@@ -6,18 +6,6 @@ import (
 	"time"
 )
 
-// The folders of the kinds that an undo treats in a special way.
-const (
-	Namespaces    = "namespaces"
-	Claims        = "persistentvolumeclaims"
-	Volumes       = "persistentvolumes"
-	Nodes         = "minions"
-	ServiceRanges = "servicecidrs"
-	Services      = "services/specs"
-	Definitions   = "apiextensions.k8s.io/customresourcedefinitions"
-	APIServices   = "apiregistration.k8s.io/apiservices"
-)
-
 // Definition returns the key of the CRD of a custom resource.
 func (k Key) Definition() (_ Key, custom bool) {
 	custom = strings.Contains(k.Folder, ".") && k.Folder != Definitions && k.Folder != APIServices
@@ -140,7 +128,7 @@ func (o Object) DeletesScaledClaims() bool {
 }
 
 // ManagerLease is the Lease with which kube-controller-manager is elected.
-var ManagerLease = Key{"leases", "kube-system", "kube-controller-manager"}
+var ManagerLease = Key{Leases, "kube-system", "kube-controller-manager"}
 
 // SystemNamespace cannot be deleted, so its UID identifies a cluster.
 var SystemNamespace = Key{Folder: Namespaces, Name: "kube-system"}

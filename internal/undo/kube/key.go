@@ -3,7 +3,6 @@
 package kube
 
 import (
-	"cmp"
 	"regexp"
 	"strings"
 
@@ -78,7 +77,7 @@ func (r Root) Key(parts ...string) string {
 }
 
 // IsNamespace reports whether the object is a namespace.
-func (k Key) IsNamespace() bool { return k.Folder == "namespaces" && k.Namespace == "" }
+func (k Key) IsNamespace() bool { return k.Folder == Namespaces && k.Namespace == "" }
 
 // HoldsObjects reports whether the object is a namespace or a CRD.
 func (k Key) HoldsObjects() bool { return k.IsNamespace() || k.Folder == Definitions }
@@ -89,25 +88,21 @@ func (k Key) In(namespace string) bool {
 }
 
 // IsNoise reports whether the object is an Event or a Lease. They make most writes of a cluster.
-func (k Key) IsNoise() bool {
-	return k.Folder == "events" || k.Folder == "leases" || k.Folder == "masterleases" ||
-		k.Folder == "peerserverleases"
-}
-
-var renamed = map[string]string{"services/specs": "services", "services/endpoints": "endpoints",
-	"controllers": "replicationcontrollers", "ingress": "ingresses", "minions": "nodes",
-	"podsecuritypolicy": "podsecuritypolicies", OpenShiftKinds + "useridentities": "identities"}
+func (k Key) IsNoise() bool { return k.Kind().Author == Heartbeats }
 
 // Resource returns the name of the kind for kubectl, such as "widgets.example.com".
 func (k Key) Resource() string {
 	name, second := strings.CutPrefix(k.Folder, OpenShiftKinds)
+	if kind := k.Kind(); kind.Name != "" && !strings.Contains(name, ".") {
+		return kind.Plural()
+	}
 	if second {
 		name = strings.Replace(name, "oauth/", "oauth", 1)
 	}
 	if group, resource, ok := strings.Cut(name, "/"); ok {
 		name = resource + "." + group
 	}
-	return cmp.Or(renamed[k.Folder], name)
+	return name
 }
 
 // String names the object as kubectl does.

@@ -2,7 +2,9 @@ package kube
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -94,12 +96,44 @@ func (n node) entry(f field, name string) string {
 	if n.isJSON {
 		return n.get(f).get(member(name)).text()
 	}
+	return n.pair(f, name).get(entryValue).text()
+}
+
+// In protobuf, a map is a list of pairs with these fields.
+var (
+	entryKey   = field{number: 1}
+	entryValue = field{number: 2}
+)
+
+// pair returns the item of a map in protobuf that has a name.
+func (n node) pair(f field, name string) node {
 	for _, pair := range n.all(f) {
-		if pair.get(field{number: 1}).text() == name {
-			return pair.get(field{number: 2}).text()
+		if pair.get(entryKey).text() == name {
+			return pair
 		}
 	}
-	return ""
+	return node{}
+}
+
+// withEntry is the inverse of pair. It sorts the items, as the API server does.
+func (n node) withEntry(f field, name string, pair node) node {
+	keyOf := func(item node) string { return item.get(entryKey).text() }
+	pairs := slices.DeleteFunc(n.all(f), func(item node) bool { return keyOf(item) == name })
+	if pair.data != nil {
+		pairs = append(pairs, pair)
+	}
+	slices.SortStableFunc(pairs, func(a, b node) int { return cmp.Compare(keyOf(a), keyOf(b)) })
+	return n.withAll(f, pairs)
+}
+
+func (n node) equals(other node) bool { return bytes.Equal(n.data, other.data) }
+
+func textNode(text string, isJSON bool) node {
+	if !isJSON {
+		return node{data: []byte(text)}
+	}
+	quoted, _ := json.Marshal(text) // a string has no error
+	return node{quoted, true}
 }
 
 // raw returns all bytes of a field, or nil. In protobuf, they include the tags.
@@ -162,6 +196,9 @@ func (n node) withRaw(f field, raw []byte) node {
 		return node{b, true}
 	}
 	eachField(n.data, func(number protowire.Number, _, whole []byte) {
+		if number > f.number { // with the API server's order, equal messages have equal bytes
+			b, raw = append(b, raw...), nil
+		}
 		if number != f.number {
 			b = append(b, whole...)
 		}

@@ -67,7 +67,7 @@ func Decode(value []byte) Object {
 			n.get(field{1, "kind"}).text(), n.get(field{3, "name"}).text(),
 			n.get(field{4, "uid"}).text(), n.get(field{6, "controller"}).number() == 1})
 	}
-	for _, n := range meta.all(field{14, "finalizers"}) {
+	for _, n := range meta.all(finalizers) {
 		o.Finalizers = append(o.Finalizers, n.text())
 	}
 	return o

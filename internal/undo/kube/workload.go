@@ -7,20 +7,10 @@ import (
 // maxReplicas bounds the claims that are derived from one number in a StatefulSet.
 const maxReplicas = 10_000
 
-// podPaths lead from a workload to the template of its Pods.
-var podPaths = map[string][]field{
-	"pods":         {},
-	"deployments":  {spec, {3, "template"}},
-	"statefulsets": {spec, {3, "template"}},
-	"daemonsets":   {spec, {2, "template"}},
-	"jobs":         {spec, {6, "template"}},
-	"cronjobs":     {spec, {5, "jobTemplate"}, spec, {6, "template"}},
-}
-
 // MountedClaims returns the claims that the Pods of a workload need. k is the workload's key.
 func (o Object) MountedClaims(k Key) (all []Key) {
-	steps, isWorkload := podPaths[k.Folder]
-	if !isWorkload {
+	steps := k.Kind().podPath
+	if steps == nil {
 		return nil
 	}
 	pod := o.body
@@ -37,7 +27,7 @@ func (o Object) MountedClaims(k Key) (all []Key) {
 			all = append(all, Key{Claims, k.Namespace, name})
 		}
 	}
-	if k.Folder != "statefulsets" {
+	if k.Folder != StatefulSets {
 		return all
 	}
 

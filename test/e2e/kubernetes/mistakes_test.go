@@ -201,6 +201,7 @@ func (s *site) inventory() map[string]manifest.Object {
 		delete(o, "status")
 		delete(metadata, "generation")
 		delete(o.Map("metadata", "annotations"), "deployment.kubernetes.io/revision")
+		delete(o.Map("metadata", "annotations"), "deprecated.daemonset.template.generation")
 	}
 	return all
 }

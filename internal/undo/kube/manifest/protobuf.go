@@ -62,6 +62,9 @@ func (m wireMessage) get(number protowire.Number) wireField {
 // text replaces invalid bytes, as the JSON of an API server does.
 func (f wireField) text() string { return strings.ToValidUTF8(string(f.data), "\ufffd") }
 
+// unknownSchema has what each stored kind begins with.
+var unknownSchema = messageSchema{1: {name: "metadata", kind: "meta.v1.ObjectMeta"}}
+
 func decodeEnvelope(data []byte) (Object, error) {
 	envelope, _ := parseWire(data)
 	typeMeta, _ := parseWire(envelope.get(1).data)
@@ -72,8 +75,8 @@ func decodeEnvelope(data []byte) (Object, error) {
 	}
 	schema := schemaOf(apiVersion, kind)
 	known := schema != nil
-	if !known { // each stored kind begins with these
-		schema = messageSchema{1: {name: "metadata", kind: "meta.v1.ObjectMeta"}}
+	if !known {
+		schema = unknownSchema
 	}
 	object := schema.decode(body, 0)
 	object["apiVersion"], object["kind"] = apiVersion, kind
