@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -23,13 +24,18 @@ func (s *system) replaced(old *member) func() bool {
 	}
 }
 
+func median(all []time.Duration) time.Duration {
+	return slices.Sorted(slices.Values(all))[len(all)/2]
+}
+
 func TestEquallySlowDisksKeepAndElectALeader(t *testing.T) {
 	for name, load := range map[string]func(*system){
 		"one write": func(s *system) { s.leader().putLater() }, // a flush and a mark follow
 		"writers":   (*system).keepWriting,
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(3) {
+			var took []time.Duration
+			for seed := range uint64(5) {
 				s := suspicious(t, seed, redirecting,
 					func(p *plan) { p.flushEvery = 20 * time.Second })
 				leader, elections := s.leader(), s.rep.Elections
@@ -42,8 +48,12 @@ func TestEquallySlowDisksKeepAndElectALeader(t *testing.T) {
 
 				leader.stopped = true
 				leader.kill()
-				require.True(t, s.until(10*time.Second, s.replaced(leader)), "seed %d", seed)
+				killed := s.w.now
+				// An attempt takes about 4.5 s on these disks, and split votes can make it three.
+				require.True(t, s.until(15*time.Second, s.replaced(leader)), "seed %d", seed)
+				took = append(took, s.w.now-killed)
 			}
+			require.LessOrEqual(t, median(took), 10*time.Second)
 		})
 	}
 }
