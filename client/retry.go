@@ -225,8 +225,9 @@ func (c *Client) backoff(ctx context.Context, attempt, quorum int) error {
 		c.cfg.BackoffJitterFraction))
 }
 
-// streamOpen is the interceptor of every stream: it adds the metadata. Streams
-// are repeated by their owners (watch, keep-alive, snapshot), who know how.
+// streamOpen is the interceptor of every stream: it adds the metadata. A response in parts is
+// repeated as a unary call. Other streams are repeated by their owners (watch, keep-alive,
+// snapshot), who know how.
 func (c *Client) streamOpen(
 	ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, full string,
 	open grpc.Streamer, opts ...grpc.CallOption,
@@ -237,8 +238,20 @@ func (c *Client) streamOpen(
 	c.servers.ended(patient, err)
 	if err != nil {
 		c.noteTransport(err)
+		return nil, err
 	}
-	return s, err
+	if methods.Of(full).Shape != methods.Parts {
+		return s, nil
+	}
+	return &partsStream{
+		ClientStream: s,
+		retry: func(request, reply any, attempt grpc.UnaryInvoker) error {
+			return c.unaryRetry(ctx, full, request, reply, cc, attempt, opts...)
+		},
+		open: func(ctx context.Context) (grpc.ClientStream, error) {
+			return open(ctx, desc, cc, full, opts...)
+		},
+	}, nil
 }
 
 // noteTransport remembers why connecting fails, from gRPC's message about a

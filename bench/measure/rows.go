@@ -67,6 +67,7 @@ func scenes(p *Plan) []*scene {
 		jsonScene(loadPage),
 		v2Scene(p),
 		kubernetesScene(p),
+		pagedListsScene(p),
 		archiveScene(p),
 		undoScene(p),
 		autopilotScene(p),

@@ -40,6 +40,7 @@ type action string
 
 const (
 	read       action = "read"
+	listing    action = "list"
 	write      action = "write"
 	renewal    action = "renewal"
 	newWatch   action = "new watch"
@@ -58,6 +59,12 @@ type outcome struct {
 // refusedEarly reports whether a redirect has ended a call that could have waited without it.
 func (o outcome) refusedEarly() bool {
 	return o.end-o.begin < requestTimeout && strings.Contains(o.err.Error(), refusal.Prefix)
+}
+
+// hasMetTwoSickMembers reports whether a RangeStream of etcd's client has used up its only retry.
+func (o outcome) hasMetTwoSickMembers(u user) bool {
+	return o.what == listing && u.library == etcdGo && u.route == routeAll &&
+		strings.Contains(o.err.Error(), "REFUSED_STREAM")
 }
 
 type span struct {
@@ -137,7 +144,8 @@ func (e episode) hits(u user, p plan) bool {
 // excuses reports whether the fault may cause this failure.
 func (e episode) excuses(o outcome, u user, p plan) bool {
 	hits := e.hits(u, p)
-	twoSteps := o.what == newWatch || p.Passwords && (o.what == renewal || o.what == newSession)
+	twoSteps := o.what == newWatch || o.what == listing ||
+		p.Passwords && (o.what == renewal || o.what == newSession)
 	switch {
 	case o.end < e.from:
 		return false
@@ -150,6 +158,8 @@ func (e episode) excuses(o outcome, u user, p plan) bool {
 		return true // a member that is only slow keeps its clients, and a write takes up to 3 syncs
 	case e.kind == slowAll:
 		return false
+	case e.kind == cutAll && o.hasMetTwoSickMembers(u):
+		return o.begin <= e.to+notice
 	case o.what == event:
 		return hits && o.end <= e.backAt()+settle
 	case o.what == session:

@@ -35,6 +35,8 @@ type goClient interface {
 	// holdLock calls work while it has the lock. It reports whether the library promises that
 	// nobody else had the lock meanwhile.
 	holdLock(ctx context.Context, work func(valid context.Context)) bool
+	// kv has the retries of the library.
+	kv() pb.KVClient
 	close()
 }
 
@@ -87,6 +89,8 @@ type etcdClient struct {
 }
 
 func (e etcdClient) close() { _ = e.k.Close() }
+
+func (e etcdClient) kv() pb.KVClient { return clientv3.RetryKVClient(e.k) }
 
 // Watch fails at a response without events, as a program that reads the first event does.
 func (e etcdClient) Watch(ctx context.Context, prefix string, from int64,
@@ -163,6 +167,8 @@ type cairnClient struct {
 }
 
 func (c cairnClient) close() { _ = c.k.Close() }
+
+func (c cairnClient) kv() pb.KVClient { return client.RetryKVClient(c.k) }
 
 // Watch fails at a response without events, as a program that reads the first event does.
 func (c cairnClient) Watch(ctx context.Context, prefix string, from int64,

@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/cairn-kv/cairn/test/readforms"
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
@@ -134,6 +137,25 @@ func (p *person) keepSession(ctx context.Context, k goClient) {
 	p.run.add(o)
 }
 
+// listTwoPages reads as Kubernetes does, in either form. The second page must fit the first one.
+func listTwoPages(ctx context.Context, kv pb.KVClient) error {
+	form := readforms.All[rand.N(len(readforms.All))]
+	q := &pb.RangeRequest{Key: []byte(keyPrefix), RangeEnd: []byte("load0"), Limit: 15}
+	first, err := form.Read(ctx, kv, q)
+	if err != nil || !first.More {
+		return err
+	}
+	q.Key, q.Revision = append(first.Kvs[len(first.Kvs)-1].Key, 0), first.Header.Revision
+	second, err := form.Read(ctx, kv, q)
+	if rpctypes.Error(err) == rpctypes.ErrCompacted {
+		return nil // Kubernetes begins again
+	}
+	if err == nil && second.Count != first.Count-q.Limit {
+		return fmt.Errorf("%s: %d keys follow page 1 of %d", form.Name, second.Count, first.Count)
+	}
+	return err
+}
+
 // holdFor has one time above the TTL, so that some holders lose the lock while they work.
 var holdFor = []time.Duration{time.Second, time.Second, time.Second, leaseTTL * 3 / 2}
 
@@ -153,6 +175,9 @@ func (p *person) keepBusy(k goClient) {
 	})))
 	p.loop(time.Second, unlessQuiet(p.overlap(func() {
 		p.try(newWatch, func(ctx context.Context) error { return k.watchBriefly(ctx) })
+	})))
+	p.loop(time.Second, unlessQuiet(p.overlap(func() {
+		p.try(listing, func(ctx context.Context) error { return listTwoPages(ctx, k.kv()) })
 	})))
 	p.loop(time.Second, unlessQuiet(func() {
 		held := span{user: p.index}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -21,6 +22,11 @@ type condition struct {
 func (p *Pages) health(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	reason := p.unhealthyReason(r.Context(), q["exclude"], q.Get("serializable") == "true")
+	if r.Context().Err() != nil && strings.HasSuffix(reason, context.Canceled.Error()) {
+		// The client has left, and that has ended the check. It says nothing about the member.
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
 	body := condition{Health: "true"}
 	if reason != "" {
 		body = condition{Health: "false", Reason: reason}

@@ -80,8 +80,7 @@ func (p *Proxy) forwardUnary(ctx context.Context, c *client.Client, name string,
 	if err == nil && p.cfg.Ordered && p.isOld(name, req, resp) {
 		// Without the option serializable, the member answers with the present state.
 		resp.free()
-		req.replace(protowire.AppendVarint(protowire.AppendTag(req.data.Materialize(),
-			serializableField, protowire.VarintType), 0))
+		makeLinearizable(req)
 		err = invoke()
 	}
 	st.SetTrailer(trailer)
@@ -101,13 +100,23 @@ func (p *Proxy) forwardUnary(ctx context.Context, c *client.Client, name string,
 // serializableField is the number of RangeRequest.serializable.
 const serializableField = 7
 
+// makeLinearizable overrides the option serializable of a RangeRequest.
+func makeLinearizable(req *message) {
+	req.replace(protowire.AppendVarint(protowire.AppendTag(req.data.Materialize(),
+		serializableField, protowire.VarintType), 0))
+}
+
 // isOld notes the revision of a response. It reports whether a serializable read has returned a
 // state that is older than one that the proxy has returned before.
 func (p *Proxy) isOld(name string, req, resp *message) bool {
 	if !strings.HasPrefix(name, "/etcdserverpb.KV/") {
 		return false
 	}
-	rev := revisionOf(resp.data.Materialize())
+	body := resp.data.Materialize()
+	if name == pb.KV_RangeStream_FullMethodName {
+		body = firstField(body) // the RangeResponse
+	}
+	rev := revisionOf(body)
 	for {
 		newest := p.newest.Load()
 		if rev < newest {
@@ -124,21 +133,30 @@ func (p *Proxy) isOld(name string, req, resp *message) bool {
 // revisionOf returns the revision in the header of a response. All responses of the KV service have
 // the header first, in field 1.
 func revisionOf(b []byte) int64 {
-	num, typ, n := protowire.ConsumeTag(b)
-	if n < 0 || num != 1 || typ != protowire.BytesType {
-		return 0
-	}
-	head, n := protowire.ConsumeBytes(b[n:])
 	var h pb.ResponseHeader
-	if n < 0 || proto.Unmarshal(head, &h) != nil {
+	if proto.Unmarshal(firstField(b), &h) != nil {
 		return 0
 	}
 	return h.Revision
 }
 
+// firstField returns the message in field 1, or nil if b does not begin with one.
+func firstField(b []byte) []byte {
+	num, typ, n := protowire.ConsumeTag(b)
+	if n < 0 || num != 1 || typ != protowire.BytesType {
+		return nil
+	}
+	field, _ := protowire.ConsumeBytes(b[n:])
+	return field
+}
+
 // forwardStream forwards a call with many responses.
 func (p *Proxy) forwardStream(ctx context.Context, c *client.Client, name string, req *message,
 	st grpc.ServerStream) error {
+	ordered := p.cfg.Ordered && name == pb.KV_RangeStream_FullMethodName
+	if ordered {
+		makeLinearizable(req) // only the last chunk would show that the others were too old
+	}
 	up, err := c.ActiveConnection().NewStream(outgoing(ctx), &grpc.StreamDesc{ServerStreams: true},
 		name, callOptions...)
 	if err != nil {
@@ -158,6 +176,9 @@ func (p *Proxy) forwardStream(ctx context.Context, c *client.Client, name string
 				return nil
 			}
 			return err
+		}
+		if ordered {
+			p.isOld(name, req, resp) // it notes the revision for later reads
 		}
 		err := p.namespace.toClient(name, resp)
 		if err == nil {

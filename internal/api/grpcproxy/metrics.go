@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/codes"
 
 	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
@@ -47,7 +47,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 }
 
 // started counts the begin of a call. The caller calls done at its end.
-func (m *Metrics) started(name string) (done func(error)) {
+func (m *Metrics) started(name string) (done func(codes.Code)) {
 	kind, service, method := "unary", "unknown", "unknown"
 	row := methods.Of(name)
 	if row.Known() { // clients can invent others
@@ -60,7 +60,7 @@ func (m *Metrics) started(name string) (done func(error)) {
 		kind = "server_stream"
 	}
 	m.start.WithLabelValues(kind, service, method).Inc()
-	return func(err error) {
-		m.handled.WithLabelValues(kind, service, method, status.Code(err).String()).Inc()
+	return func(code codes.Code) {
+		m.handled.WithLabelValues(kind, service, method, code.String()).Inc()
 	}
 }

@@ -184,7 +184,7 @@ func (p *Proxy) serve(_ any, st grpc.ServerStream) error {
 	began := time.Now()
 	ctx, cancel := context.WithCancel(st.Context())
 	defer cancel()
-	unlimited := methods.Of(name).Shape.Streams()
+	unlimited := methods.Of(name).Shape.Endless()
 	if unlimited {
 		defer context.AfterFunc(p.ctx, cancel)()
 	}
@@ -192,7 +192,7 @@ func (p *Proxy) serve(_ any, st grpc.ServerStream) error {
 	if err != nil && unlimited && p.ctx.Err() != nil {
 		err = errStopping
 	}
-	done(err)
+	done(rpc.CodeOf(st.Context(), err))
 	if p.cfg.LogCalls {
 		p.cfg.Logger.Info("call", "method", name, "code", status.Code(err).String(), "took",
 			time.Since(began).String(), "remote", remoteOf(ctx))

@@ -38,7 +38,7 @@ func (s *stream) writeStatus() {
 	} else {
 		s.writeTrailers()
 	}
-	if c.server.wantsReceipts.Load() && s.isUnary() {
+	if c.server.wantsReceipts.Load() && s.hasOneResponse() {
 		c.askForReceipt()
 	}
 	if s.clientDone {

@@ -43,6 +43,9 @@ type Config struct {
 	// Accepted runs before a new connection gets its first byte, and may delay it. It may be nil.
 	// It does not run for a client that also speaks HTTP/1, because that may be a probe.
 	Accepted func(from net.Addr)
+	// HasParts reports whether the stream of a method is one response in several messages.
+	// Shutdown waits for it as for a unary call. It may be nil.
+	HasParts func(path string) bool
 
 	MaxMessageBytes int    // of a request
 	MaxHeaderBytes  uint32 // of the decoded headers of a call
@@ -82,6 +85,7 @@ type method struct {
 	unary   grpc.MethodHandler // nil for a method with streams
 	stream  grpc.StreamHandler
 	info    grpc.StreamServerInfo
+	parts   bool // see Config.HasParts
 }
 
 // NewServer returns a server without services.
@@ -107,6 +111,7 @@ func (s *Server) RegisterService(d *grpc.ServiceDesc, service any) {
 	info := grpc.ServiceInfo{Metadata: d.Metadata}
 	add := func(name string, m *method) {
 		m.service, m.info.FullMethod = service, "/"+d.ServiceName+"/"+name
+		m.parts = s.cfg.HasParts != nil && s.cfg.HasParts(m.info.FullMethod)
 		s.methods[m.info.FullMethod] = m
 		info.Methods = append(info.Methods, grpc.MethodInfo{Name: name,
 			IsClientStream: m.info.IsClientStream, IsServerStream: m.info.IsServerStream})

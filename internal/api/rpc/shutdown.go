@@ -52,14 +52,16 @@ func (c *conn) owesResponse() bool {
 		return true
 	}
 	for _, s := range c.streams {
-		if s.isUnary() {
+		if s.hasOneResponse() {
 			return true
 		}
 	}
 	return false
 }
 
-func (s *stream) isUnary() bool { return s.method != nil && s.method.unary != nil }
+func (s *stream) hasOneResponse() bool {
+	return s.method != nil && (s.method.unary != nil || s.method.parts)
+}
 
 // receiptState says whether the client has read all responses. A written response may still be in
 // the kernel, which drops it if the client sends anything to a closed socket. So a ping follows it.

@@ -1,6 +1,8 @@
 package v2
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"strconv"
 	"sync/atomic"
@@ -80,6 +82,9 @@ func (m *keyMetrics) begun(method string, quorum bool) func(error) {
 	return func(err error) {
 		took := time.Since(began)
 		charted.Add(took)
+		if err == errCancelled || errors.Is(err, context.Canceled) {
+			return // the client has left, which is no failure of the member
+		}
 		if err != nil {
 			m.failed.WithLabelValues(method, strconv.Itoa(keyStatus(err))).Inc()
 			return

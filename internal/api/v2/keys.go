@@ -170,6 +170,8 @@ func (k *Keys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+var errCancelled error = &refusal{codeRaftInternal, "etcdserver: request cancelled"}
+
 // fail is keyError for an error that may come from a gate.
 func (k *Keys) fail(w http.ResponseWriter, err error) {
 	k.Overloads.Count(err)
@@ -374,7 +376,7 @@ func failure(err error) error {
 	case err == wire.ErrStopped:
 		return &refusal{codeRaftInternal, "etcdserver: server stopped"}
 	case err == context.Canceled:
-		return &refusal{codeRaftInternal, "etcdserver: request cancelled"}
+		return errCancelled
 	// another member would reject it, too, so the code is not 300 (E-13)
 	case err == wire.ErrRequestTooLarge:
 		return &refusal{codeInvalidForm, "etcdserver: request is too large"}

@@ -72,7 +72,7 @@ func (c *callStreams) serve(st grpc.ServerStream) error {
 	places := min(uint32(cfg.Memory.StreamCalls()),
 		cmp.Or(cfg.Connections.MaxStreams, math.MaxUint32))
 	// The context of st ends when the server stops. That of the calls must not.
-	ends := st.Context().Done()
+	ends, reason := st.Context().Done(), st.Context().Err
 	st = st.(*countedStream).ServerStream
 	calls := &streamCalls{callStreams: c, ctx: st.Context(), st: st,
 		places: make(chan struct{}, places), ended: make(chan struct{})}
@@ -85,7 +85,7 @@ func (c *callStreams) serve(st grpc.ServerStream) error {
 	select {
 	case err = <-received:
 	case <-ends:
-		err = errStreamEnded // the interceptor knows the reason
+		err = status.FromContextError(reason()).Err() // the interceptor knows if the server stops
 	}
 	calls.end()
 	if err == io.EOF {

@@ -36,6 +36,7 @@ type interceptor struct {
 	reconnected refusedCalls  // see askToReconnect
 	tokens      refusedCalls  // see hasNewToken
 	keptAway    refusedCalls  // hosts; see keepAway
+	resets      refusedCalls  // see handleOrReset
 	drawsCalls  chan struct{} // see Server.DrawsCalls
 	movable     *movableStreams
 	slow        slowCalls
@@ -149,14 +150,19 @@ func (c *unaryCall) end(resp any, err error) (any, error) {
 			g.afterTimeout(c.ctx)
 		}
 	}
-	m.sent.Inc() // etcd counts an error, too
-	m.handled(status.Code(err)).Inc()
+	code := rpc.CodeOf(c.ctx, err)
+	m.handled(code).Inc()
 	took := time.Since(c.began)
-	if m.took.ok != nil {
-		m.took.observe(took, err)
-	}
 	if m.handling != nil {
 		m.handling.Observe(took.Seconds())
+	}
+	if m.row.Shape == methods.Parts {
+		took -= partsIn(c.ctx).sending // the time of a unary call ends before it is sent, too
+	} else {
+		m.sent.Inc() // etcd counts an error, too
+	}
+	if m.took.ok != nil {
+		m.took.observe(took, code)
 	}
 	if took > cmp.Or(g.cfg.SlowRequest, slowRequest) {
 		g.slow.warn(g.cfg.Logger, c, took)
@@ -167,6 +173,9 @@ func (c *unaryCall) end(resp any, err error) (any, error) {
 func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamServerInfo,
 	handler grpc.StreamHandler) error {
 	m := g.cfg.Metrics.method(info.FullMethod)
+	if m.row.Shape == methods.Parts {
+		return g.parts(srv, st, info.FullMethod, handler)
+	}
 	m.started.Inc()
 	began := time.Now()
 	call := access.NewCall(st.Context())
@@ -194,7 +203,7 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 			counted := &countedStream{ServerStream: st, m: m, ctx: ctx, audited: a}
 			if info.IsClientStream {
 				counted.call = call
-			} else if m.row.Shape != methods.Parts {
+			} else {
 				counted.waits = g
 			}
 			if _, gateway := access.Source(ctx); gateway {
@@ -207,7 +216,7 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 		a.end(nil, err)
 	}
 	g.cfg.Metrics.Overloads.Count(err)
-	m.handled(status.Code(err)).Inc()
+	m.handled(rpc.CodeOf(st.Context(), err)).Inc()
 	if m.handling != nil {
 		m.handling.Observe(time.Since(began).Seconds())
 	}

@@ -5,10 +5,12 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/fair"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -55,7 +57,7 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 		}
 		began := time.Now()
 		if res, read, err = s.pinnedViews.read(kv, &q); err != mvcc.ErrAllowance {
-			s.cfg.Metrics.readRanges.observe(time.Since(began), err)
+			s.cfg.Metrics.readRanges.observe(time.Since(began), status.Code(err))
 		}
 		if err != nil {
 			return 0, err
@@ -170,7 +172,7 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 	if t.ReadOnly() {
 		began := time.Now()
 		f, err := s.readTxn(ctx, t)
-		s.cfg.Metrics.readTxns.observe(time.Since(began), err)
+		s.cfg.Metrics.readTxns.observe(time.Since(began), rpc.CodeOf(ctx, err))
 		return f, err
 	}
 	if err := checkCompares(s.View().KV, t); err != nil {

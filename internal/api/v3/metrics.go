@@ -12,7 +12,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/overload"
 	"github.com/cairn-kv/cairn/internal/base/latency"
@@ -98,18 +97,21 @@ func outcomesOf(v *prometheus.HistogramVec, labels ...string) outcomes {
 	}
 }
 
-func (o *outcomes) observe(took time.Duration, err error) {
+func (o *outcomes) observe(took time.Duration, code codes.Code) {
 	o.charted.Add(took)
-	if err != nil && (!o.proposes || !isRefusal(err)) {
-		o.failed.Observe(took.Seconds())
-	} else {
+	if code == codes.Canceled {
+		return // the client has left, so the call has neither failed nor succeeded
+	}
+	if code == codes.OK || (o.proposes && isRefusal(code)) {
 		o.ok.Observe(took.Seconds())
+	} else {
+		o.failed.Observe(took.Seconds())
 	}
 }
 
-// isRefusal reports whether an error is the response of a working cluster to a wrong request.
-func isRefusal(err error) bool {
-	switch status.Code(err) {
+// isRefusal reports whether a code is the response of a working cluster to a wrong request.
+func isRefusal(code codes.Code) bool {
+	switch code {
 	case codes.InvalidArgument, codes.NotFound, codes.OutOfRange, codes.FailedPrecondition,
 		codes.PermissionDenied, codes.Unauthenticated:
 		return true
@@ -123,6 +125,7 @@ var timed = map[string]string{
 	"/etcdserverpb.KV/Range": "Range", "/etcdserverpb.KV/Put": "Put", "/etcdserverpb.KV/DeleteRange": "DeleteRange",
 	"/etcdserverpb.KV/Compact": "Compaction", "/etcdserverpb.Lease/LeaseGrant": "LeaseGrant",
 	"/etcdserverpb.Lease/LeaseRevoke": "LeaseRevoke", "/etcdserverpb.Maintenance/Alarm": "Alarm",
+	"/etcdserverpb.KV/RangeStream": "Range", // etcd has no such type, and its dashboards know this one
 }
 
 func (m *methodMetrics) handled(c codes.Code) prometheus.Counter {
@@ -207,6 +210,7 @@ func NewMetrics(reg prometheus.Registerer, extensive bool) *Metrics {
 func (m *Metrics) chart(to latency.Set) {
 	m.readTxns.charted, m.writeTxns.charted = to.Reads, to.Writes
 	m.method(pb.KV_Range_FullMethodName).took.charted = to.Reads
+	m.method(pb.KV_RangeStream_FullMethodName).took.charted = to.Reads
 	m.method(pb.KV_Put_FullMethodName).took.charted = to.Writes
 	m.method(pb.KV_DeleteRange_FullMethodName).took.charted = to.Writes
 }

@@ -55,6 +55,24 @@ func (p *pinnedViews) read(v mvcc.View, q *wire.RangeRequest) (mvcc.Result, mvcc
 	return res, v.Moment(), err
 }
 
+// viewFor is read for a stream, which reads in steps. It returns the view for them, and pins v if
+// the limit of q leaves keys for a later page.
+func (p *pinnedViews) viewFor(v mvcc.View, q *wire.RangeRequest) (mvcc.View, error) {
+	if err := v.CheckRev(q.Revision); err != nil {
+		return v, err
+	}
+	if q.Revision > 0 && q.Revision < v.Rev() {
+		if old, ok := p.find(v, q.Revision); ok {
+			return old, nil
+		}
+		return v, nil
+	}
+	if !q.CountOnly && q.Limit > 0 && int64(v.Count(wire.ParseRange(q.Key, q.End))) > q.Limit {
+		p.keep(v)
+	}
+	return v, nil
+}
+
 // find returns the view of a revision, with the allowance of the newer view v.
 func (p *pinnedViews) find(v mvcc.View, rev int64) (mvcc.View, bool) {
 	p.mu.Lock()

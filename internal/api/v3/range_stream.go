@@ -3,6 +3,7 @@ package v3
 import (
 	"cmp"
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/fair"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/turns"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -28,6 +30,11 @@ func (s *kvServer) rangeStream(st grpc.ServerStream) error {
 	q, ok := wire.ParseRangeRequest(req.b)
 	if !ok {
 		return wire.Malformed()
+	}
+	if !q.Serializable {
+		if err := s.checkServing(st.Context()); err != nil {
+			return err
+		}
 	}
 	if err := checkRange(&q); err != nil {
 		return err
@@ -47,15 +54,19 @@ func (s *kvServer) rangeStream(st grpc.ServerStream) error {
 		return err
 	}
 	h := s.header(v.KV.Rev(), v.Term)
+	kv, err := s.pinnedViews.viewFor(v.KV, &q)
+	if err != nil {
+		return err
+	}
 	if q.CountOnly {
 		s.cfg.Metrics.CountReads(machine.OpCounts{Ranges: 1})
-		res, err := s.rangeInTurn(st.Context(), v.KV, &q)
+		res, err := s.rangeInTurn(st.Context(), kv, &q)
 		if err != nil {
 			return err
 		}
 		return st.SendMsg(wrapRange(rangeFrame(h, &res)))
 	}
-	return s.chunks(st, v.KV, &q, h)
+	return s.chunks(st, kv, &q, h)
 }
 
 func (s *service) rangeInTurn(ctx context.Context, kv mvcc.View, q *wire.RangeRequest) (
@@ -71,7 +82,7 @@ const (
 
 // chunks reads all chunks from one view, so that writes in the meantime do not matter.
 func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeRequest,
-	h wire.Header) error {
+	h wire.Header) (err error) {
 	free, err := s.reserveList(st.Context(), kv, q)
 	if err != nil {
 		return err
@@ -87,11 +98,21 @@ func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeReque
 	}
 	held := holdPages(kv, pages, s.pinnedViews.newest, abort)
 	defer held.release()
-	size := 0 // of the last chunk. The next one will be similar
+	// A chunk costs what a Range of its records would. The last chunk tells the size of these.
+	perRecord := fair.RangeCost(kv, &wire.RangeRequest{Key: q.Key, End: q.End, Limit: 1,
+		KeysOnly: q.KeysOnly})
+	left := int64(math.MaxInt64)
+	if q.Limit > 0 {
+		left = q.Limit
+	}
+	var reading time.Duration
+	defer func() { s.cfg.Metrics.readRanges.observe(reading, rpc.CodeOf(st.Context(), err)) }()
 	for limit, last := firstChunk, false; ; {
 		var f *wire.Frame
-		refused := s.inTurn(st.Context(), int64(size+limit*turns.Visit), func() {
-			var res mvcc.Result
+		var res mvcc.Result
+		refused := s.inTurn(st.Context(), perRecord*min(int64(limit), left), func() {
+			began := time.Now()
+			defer func() { reading += time.Since(began) }()
 			if res, last, err = held.next(limit); last {
 				f = rangeFrame(h, &res)
 			} else {
@@ -103,7 +124,9 @@ func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeReque
 			return err
 		}
 		s.cfg.Metrics.CountReads(machine.OpCounts{Ranges: 1})
-		size = f.Size
+		size, records := f.Size, len(res.KVs)
+		left -= int64(records)
+		perRecord = turns.Visit + int64(size/max(records, 1))
 		if err := s.sendChunk(st, f, held); err != nil || last {
 			return err
 		}
@@ -163,16 +186,7 @@ func (s *kvServer) pager(
 	kv mvcc.View,
 	q *wire.RangeRequest,
 ) (pageFunc, error) {
-	if err := kv.CheckRev(q.Revision); err != nil {
-		return nil, err
-	}
-	old := q.Revision > 0 && q.Revision < kv.Rev()
-	if old {
-		if pinned, ok := s.pinnedViews.find(kv, q.Revision); ok {
-			kv, old = pinned, false
-		}
-	}
-	if old || isSorted(q) {
+	if old := q.Revision > 0 && q.Revision < kv.Rev(); old || isSorted(q) {
 		return s.pagesOfAll(ctx, kv, q)
 	}
 	page, left, count := *q, q.Limit, int64(-1)

@@ -106,7 +106,7 @@ type refusedCalls struct {
 
 func (r *refusedCalls) forgotten(key callKey, x refusedCall) bool {
 	if key.deadline != 0 {
-		return time.Since(x.last) > forgetDeadline
+		return time.Since(x.last) > max(r.forget, forgetDeadline)
 	}
 	return time.Since(x.last) > r.forget
 }
@@ -166,6 +166,9 @@ func keyOf(ctx context.Context, method string, req any) callKey {
 // handleOrRedirect is handle, unless the client should ask another member.
 func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 	handler grpc.UnaryHandler) (any, error) {
+	if c.m.row.Redirect == methods.Resets {
+		return g.handleOrReset(ctx, c, handler)
+	}
 	h, changed := g.cfg.Health.Health()
 	method := c.info.FullMethod
 	well := h.Stage == wire.StageWell && !g.cfg.Health.DiskFull()

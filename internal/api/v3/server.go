@@ -118,6 +118,7 @@ func New(b Backend, cfg Config) *Server {
 		reconnected: refusedCalls{forget: forgetReconnects},
 		tokens:      refusedCalls{forget: forgetReconnects},
 		keptAway:    refusedCalls{forget: stayAway},
+		resets:      refusedCalls{forget: forgetResets},
 		drawsCalls:  make(chan struct{}),
 		listings:    make(chan struct{}, cfg.Memory.Listings())}
 	s.Server = newTransport(&cfg, s.interceptor)

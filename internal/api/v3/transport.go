@@ -23,6 +23,7 @@ func newTransport(cfg *Config, g *interceptor) *rpc.Server {
 	c := cfg.Connections.RPC(cfg.MaxRequestBytes + OverheadBytes)
 	c.Codec, c.Memory, c.Logger = codec{cfg.Metrics}, cfg.Pools, cfg.Logger
 	c.Unary, c.Stream, c.Accepted = g.unaryLater, g.stream, g.delayReturn
+	c.HasParts = hasParts
 	if cfg.Tracer != nil {
 		c.Unary = g.unary
 		c = c.WithStats(cfg.Tracer)

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -76,7 +77,7 @@ func (w *pendingWrite) Response() (any, error) { return w.call.end(w.response())
 func (w *pendingWrite) response() (*wire.Frame, error) {
 	res, err := w.await(w.Pending, nil)
 	if w.kind == wire.KindTxn {
-		w.cfg.Metrics.writeTxns.observe(time.Since(w.began), err)
+		w.cfg.Metrics.writeTxns.observe(time.Since(w.began), rpc.CodeOf(w.ctx, err))
 	}
 	if err != nil {
 		return nil, w.reserved.fail(w.withoutForeignCount(w.ctx, err))

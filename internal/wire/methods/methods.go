@@ -47,6 +47,9 @@ const (
 // Streams reports whether the server may send more than one message.
 func (s Shape) Streams() bool { return s >= Parts }
 
+// Endless reports whether a call may stay open for as long as its client likes.
+func (s Shape) Endless() bool { return s > Parts }
+
 // Effect says whether the client repeats a call whose outcome is unknown, and whether a read-only
 // proxy forwards it.
 type Effect uint8
@@ -74,6 +77,7 @@ const (
 	OneStep                     // the call has had no effect if its read or write is refused
 	Upfront                     // it has several steps, and is refused only before the first one
 	Moves                       // it is a stream that its client can resume elsewhere
+	Resets                      // it is OneStep, but only gRPC itself repeats it, and only once
 )
 
 // States is a set of the states in which a member serves a method.

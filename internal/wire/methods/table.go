@@ -6,7 +6,7 @@ var services = map[string][]Method{
 	"etcdserverpb.KV": {
 		// The handler refuses a linearizable read where a put would be refused.
 		{"Range", Keys, Reads, LogRead, Unary, Read, OneStep, Voter | Learner | OldData},
-		{"RangeStream", Keys, Reads, LogRead, Parts, ReadOnce, Stays, Voter},
+		{"RangeStream", Keys, Reads, LogRead, Parts, Read, Resets, Voter | OldData},
 		{"Put", Keys, Writes, LogWrite, Unary, Change, OneStep, Voter},
 		{"DeleteRange", Keys, Writes, LogWrite, Unary, Change, OneStep, Voter},
 		{"Txn", Keys, Operations, LogWrite, Unary, Change, OneStep, Voter},
