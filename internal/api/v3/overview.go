@@ -8,12 +8,16 @@ import (
 )
 
 // Failed returns how many requests have got an error since the start. Streams do not count: their
-// usual end is an error.
+// usual end is an error. Neither do calls whose clients have left.
 func (m *Metrics) Failed() (n float64) {
 	var read dto.Metric
 	for _, method := range m.methods {
+		if method.row.Shape.Endless() {
+			continue
+		}
 		for code, counter := range method.codes {
-			if method.unary && codes.Code(code) != codes.OK && counter.Write(&read) == nil {
+			failed := codes.Code(code) != codes.OK && codes.Code(code) != codes.Canceled
+			if failed && counter.Write(&read) == nil {
 				n += read.GetCounter().GetValue()
 			}
 		}
