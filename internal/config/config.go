@@ -241,8 +241,9 @@ type Config struct {
 	replaced []string // a warning for each value that Validate has replaced
 	env      Env
 
-	keepsOpenStore bool
-	formerDataDirs []string
+	keepsOpenStore    bool
+	advertisesDefault bool
+	formerDataDirs    []string
 }
 
 // DiscoveryConfig says where a member without data finds the first members of its cluster: in DNS

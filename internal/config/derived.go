@@ -131,6 +131,14 @@ func (c *Config) KeepsOpenStore() bool { return c.keepsOpenStore }
 // SetKeepsOpenStore is a method, because each exported field of Config is public API.
 func (c *Config) SetKeepsOpenStore(keeps bool) { c.keepsOpenStore = keeps }
 
+// AdvertisesDefault reports whether nobody has chosen the advertised client URLs.
+func (c *Config) AdvertisesDefault() bool {
+	return c.advertisesDefault || len(c.AdvertiseClientURLs) == 0
+}
+
+// SetAdvertisesDefault says that AdvertiseClientURLs has only a default.
+func (c *Config) SetAdvertisesDefault() { c.advertisesDefault = true }
+
 // FormerDataDirs returns where the images of etcd keep their data with the options of this member.
 func (c *Config) FormerDataDirs() []string { return c.formerDataDirs }
 

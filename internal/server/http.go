@@ -117,9 +117,10 @@ func (s *Server) v2(next http.Handler, allow *access.HTTP) (all, ofKeys http.Han
 	ofKeys = router.Handle(access.KeysPath, keys)
 	router.Handle(access.KeysPath+"/", keys)
 	members := v2.NewMembers(s.host, s.host, id)
+	members.Advertised = s.advertised
 	router.Handle(access.MembersPath, members)
 	router.Handle(access.MembersPath+"/", members)
-	router.Handle("/v2/machines", v2.Machines{Backend: s.host})
+	router.Handle("/v2/machines", v2.Machines{Backend: s.host, Advertised: s.advertised})
 	stats := v2.NewStats(s.host, s.host, s.appends, keys, s.cfg.Name, s.started)
 	for _, name := range []string{"self", "leader", "store"} {
 		router.Handle("/v2/stats/"+name, stats)

@@ -310,6 +310,7 @@ func (s *Server) newRPC() *v3.Server {
 	cfg := &s.cfg
 	s.calls = v3.NewMetrics(s.registry, cfg.Metrics == config.MetricsExtensive)
 	s.calls.CountReads = s.host.CountOps
+	s.advertised.Self = s.host.MemberID()
 	return v3.New(s.host, v3.Config{
 		Version:          Version,
 		MaxRequestBytes:  cfg.MaxRequestBytes,
@@ -328,6 +329,7 @@ func (s *Server) newRPC() *v3.Server {
 		Samples:          s.samples,
 		Latencies:        s.latencies,
 		Owners:           s.owners,
+		Advertised:       s.advertised,
 		ClientCertAuth:   cfg.ClientTLS.ClientCertAuth,
 		Tracer:           s.tracer.Handler(),
 		Audit:            s.audit,

@@ -20,6 +20,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/access/token"
+	"github.com/cairn-kv/cairn/internal/api/advertise"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/api/tracing"
@@ -72,7 +73,8 @@ type Server struct {
 	samples     *access.Samples // of the latest calls; nil if none are kept
 	latencies   latency.Set     // for the charts of the console
 	owners      *access.Owners  // of leases; nil if none are kept
-	pools       *memory.Pools   // of all calls
+	advertised  *advertise.URLs
+	pools       *memory.Pools // of all calls
 	process     *lifecycle.Process
 	life        *lifecycle.Member
 	shipper     *archive.Shipper // nil without --archive
@@ -178,6 +180,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.clients = clients.clients[0]
 	s.files.LimitConnections(slices.Concat(clients.clients, clients.http), clients.metrics, peers,
 		s.log)
+	s.advertised = &advertise.URLs{IsDefault: cfg.AdvertisesDefault()}
 	if len(cfg.AdvertiseClientURLs) == 0 {
 		cfg.AdvertiseClientURLs = reachable(cfg.ListenClientURLs, clients.clients)
 	}

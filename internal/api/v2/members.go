@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/advertise"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/base/textfile"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -67,13 +68,15 @@ func answer(w http.ResponseWriter, status int, v any) {
 // Members serves /v2/members (v2-http.md section 10).
 type Members struct {
 	Backend
+	Advertised *advertise.URLs // may be nil
+
 	change Membership
 	id     string // ID of the cluster
 }
 
 // NewMembers returns the handler.
 func NewMembers(b Backend, m Membership, clusterID string) *Members {
-	return &Members{b, m, clusterID}
+	return &Members{Backend: b, change: m, id: clusterID}
 }
 
 func (h *Members) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -81,7 +84,7 @@ func (h *Members) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rest := strings.Trim(strings.TrimPrefix(r.URL.Path, access.MembersPath), "/")
 	switch r.Method {
 	case http.MethodGet:
-		h.get(w, rest)
+		h.get(w, r, rest)
 	case http.MethodPost:
 		h.add(w, r)
 	case http.MethodDelete:
@@ -95,7 +98,11 @@ func (h *Members) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (h *Members) get(w http.ResponseWriter, what string) {
+func (h *Members) get(w http.ResponseWriter, r *http.Request, what string) {
+	show := func(m cluster.Member) memberJSON {
+		m.ClientURLs = h.Advertised.For(callerOf(r), m)
+		return showMember(m)
+	}
 	v := h.View().Cluster
 	switch what {
 	case "":
@@ -103,7 +110,7 @@ func (h *Members) get(w http.ResponseWriter, what string) {
 			Members []memberJSON `json:"members"`
 		}{[]memberJSON{}}
 		for _, m := range v.Members() {
-			out.Members = append(out.Members, showMember(m))
+			out.Members = append(out.Members, show(m))
 		}
 		answer(w, http.StatusOK, out)
 	case "leader":
@@ -112,7 +119,7 @@ func (h *Members) get(w http.ResponseWriter, what string) {
 			message(w, http.StatusServiceUnavailable, "During election")
 			return
 		}
-		answer(w, http.StatusOK, showMember(m))
+		answer(w, http.StatusOK, show(m))
 	default:
 		message(w, http.StatusNotFound, "Not found")
 	}
@@ -211,12 +218,19 @@ func peerURLs(w http.ResponseWriter, r *http.Request) ([]string, bool) {
 }
 
 // Machines serves /v2/machines: the client URLs of all members.
-type Machines struct{ Backend }
+type Machines struct {
+	Backend
+	Advertised *advertise.URLs // may be nil
+}
 
-func (h Machines) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+func callerOf(r *http.Request) advertise.Caller {
+	return advertise.Caller{From: r.RemoteAddr, Called: r.Host}
+}
+
+func (h Machines) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var urls []string
 	for _, m := range h.View().Cluster.Members() {
-		urls = append(urls, m.ClientURLs...)
+		urls = append(urls, h.Advertised.For(callerOf(r), m)...)
 	}
 	slices.Sort(urls)
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")

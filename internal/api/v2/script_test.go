@@ -133,7 +133,7 @@ func newV2Site(t *testing.T) *v2site {
 	NewAuth(s.b, s.b, allow, "c1").Routes(router)
 	for p, h := range map[string]http.Handler{"/v2/keys": s.keys, "/v2/keys/": s.keys,
 		"/v2/members": members, "/v2/members/": members,
-		"/v2/machines": Machines{s.b}, "/v2/stats/self": stats, "/v2/stats/leader": stats,
+		"/v2/machines": Machines{Backend: s.b}, "/v2/stats/self": stats, "/v2/stats/leader": stats,
 		"/v2/stats/store": stats} {
 		router.Handle(p, h)
 	}

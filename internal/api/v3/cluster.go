@@ -1,13 +1,18 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/url"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/advertise"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
@@ -42,11 +47,27 @@ func (s *clusterServer) clusterHeader() *pb.ResponseHeader {
 	}
 }
 
-func (s *clusterServer) members() (out []*pb.Member) {
+func (s *clusterServer) members(ctx context.Context) (out []*pb.Member) {
+	caller := advertise.Caller{Called: calledHost(ctx)}
+	caller.From, _ = access.Source(ctx)
 	for _, m := range s.View().Cluster.Members() {
+		m.ClientURLs = s.cfg.Advertised.For(caller, m)
 		out = append(out, memberMessage(m))
 	}
 	return out
+}
+
+// calledHost returns the address at which the caller reaches this member, or "".
+func calledHost(ctx context.Context) string {
+	first := func(name string) string { return cmp.Or(rpc.Metadata(ctx, name)...) }
+	if _, gateway := access.Source(ctx); gateway {
+		return first("x-forwarded-host") // the gateway puts the header Host there
+	}
+	p, ok := peer.FromContext(ctx)
+	if !ok {
+		return ""
+	}
+	return advertise.CalledByGRPC(first(":authority"), p.LocalAddr)
 }
 
 func memberMessage(m cluster.Member) *pb.Member {
@@ -68,7 +89,7 @@ func (s *clusterServer) MemberList(
 			return nil, err
 		}
 	}
-	return &pb.MemberListResponse{Header: s.clusterHeader(), Members: s.members()}, nil
+	return &pb.MemberListResponse{Header: s.clusterHeader(), Members: s.members(ctx)}, nil
 }
 
 func (s *clusterServer) MemberAdd(
@@ -90,7 +111,7 @@ func (s *clusterServer) MemberAdd(
 	return &pb.MemberAddResponse{
 		Header:  s.clusterHeader(),
 		Member:  memberMessage(m),
-		Members: s.members(),
+		Members: s.members(ctx),
 	}, nil
 }
 
@@ -105,7 +126,7 @@ func (s *clusterServer) MemberRemove(
 	if err := remove(ctx, cluster.ID(q.ID)); err != nil {
 		return nil, err
 	}
-	return &pb.MemberRemoveResponse{Header: s.clusterHeader(), Members: s.members()}, nil
+	return &pb.MemberRemoveResponse{Header: s.clusterHeader(), Members: s.members(ctx)}, nil
 }
 
 // MemberUpdate also rejects URLs that etcd accepts and that its members then cannot use.
@@ -116,7 +137,7 @@ func (s *clusterServer) MemberUpdate(
 	if err := s.UpdateMember(ctx, cluster.ID(q.ID), q.PeerURLs); err != nil {
 		return nil, err
 	}
-	return &pb.MemberUpdateResponse{Header: s.clusterHeader(), Members: s.members()}, nil
+	return &pb.MemberUpdateResponse{Header: s.clusterHeader(), Members: s.members(ctx)}, nil
 }
 
 func (s *clusterServer) MemberPromote(
@@ -126,7 +147,7 @@ func (s *clusterServer) MemberPromote(
 	if err := s.PromoteMember(ctx, cluster.ID(q.ID)); err != nil {
 		return nil, err
 	}
-	return &pb.MemberPromoteResponse{Header: s.clusterHeader(), Members: s.members()}, nil
+	return &pb.MemberPromoteResponse{Header: s.clusterHeader(), Members: s.members(ctx)}, nil
 }
 
 // validPeerURLs reports whether other members could connect to all of the URLs.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/api/advertise"
 	"github.com/cairn-kv/cairn/internal/api/fair"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/latency"
@@ -51,6 +52,7 @@ type Config struct {
 	Samples        *access.Samples // nil keeps none
 	Latencies      latency.Set     // of reads and writes
 	Owners         *access.Owners  // of leases; nil keeps none
+	Advertised     *advertise.URLs // nil gives all callers the stored URLs
 	ClientCertAuth bool            // a verified certificate names a user
 
 	Connections Connections

@@ -96,6 +96,9 @@ func (b *bitnamiContainer) translate(p *parser, env map[string]string) error {
 	advertised := variable("advertise-client-urls")
 	if (b.hasPassword() || b.isOn(bitnamiAllowOpen)) && !p.named["advertise-client-urls"] &&
 		env[variable("listen-client-urls")] != "" {
+		if env[advertised] == "" {
+			p.result.Config.SetAdvertisesDefault()
+		}
 		env[advertised] = cmp.Or(env[advertised], "http://127.0.0.1:2379")
 	}
 	return nil

@@ -38,6 +38,10 @@ func (p *parser) combine(fromFile bool) error {
 	if c.Proxy.Mode != config.ProxyOff {
 		return nil
 	}
+	if !p.given["advertise-client-urls"] && (len(c.AdvertiseClientURLs) > 0 ||
+		p.given["listen-client-urls"]) {
+		c.SetAdvertisesDefault()
+	}
 	if p.given["listen-client-urls"] {
 		if !p.given["advertise-client-urls"] && !fromFile {
 			return errors.New(
