@@ -20,6 +20,7 @@ type Create struct {
 	Fragment      bool
 	Progress      bool
 	Refused       string // why the caller refuses the request, "" if it does not
+	Compacted     int64  // the CompactRevision of that refusal
 }
 
 // Reasons why a watcher is refused.
@@ -57,7 +58,7 @@ func (s *Stream) Create(c Create) {
 		c.Refused = ReasonNoMemory
 	}
 	if c.Refused != "" {
-		s.control = append(s.control, s.refusal(s.hub.Rev(), c.Refused))
+		s.control = append(s.control, s.refusal(s.hub.Rev(), c.Compacted, c.Refused))
 		return
 	}
 	w := &watcher{id: c.ID, noPut: c.NoPut, noDelete: c.NoDelete, prior: c.PrevKV,

@@ -187,9 +187,10 @@ func (s *Stream) canceled(rev, id int64) *wire.Frame {
 
 // refusal encodes the response that refuses a watcher. Clients expect it to be created and canceled
 // at once.
-func (s *Stream) refusal(rev int64, reason string) *wire.Frame {
-	return s.frame(wire.AppendString(s.head(rev, refusedID, flagCreated|flagCanceled), respReason,
-		reason))
+func (s *Stream) refusal(rev, compactRev int64, reason string) *wire.Frame {
+	b := s.head(rev, refusedID, flagCreated|flagCanceled)
+	b = wire.AppendUint(b, respCompactRev, uint64(compactRev))
+	return s.frame(wire.AppendString(b, respReason, reason))
 }
 
 // compacted encodes the response that ends a watcher whose revisions are compacted. Its header has

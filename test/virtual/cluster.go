@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -34,6 +35,7 @@ var showLog = flag.Bool("virtual.log", false, "print the logs of the members")
 // Features says how a cluster differs from three members with the default options.
 type Features struct {
 	Passwords    bool // clients log in as root
+	JWT          bool // the tokens are signed
 	TLS          bool // for clients and for peers
 	NoRedirects  bool // --redirect-clients=false
 	Autopilot    bool // with a cluster secret, one spare, and ReplaceAfter
@@ -45,6 +47,8 @@ type Features struct {
 	V2Proxy      bool // a proxy for both APIs runs at V2ProxyURL
 	Counted      bool // Census works; the archive is then in memory
 
+	// TokenTTL is how long a token lasts. 0 stands for the default.
+	TokenTTL time.Duration
 	// Voters is the size of the cluster. 0 stands for 3.
 	Voters int
 	// Distance is the time that a packet needs between two members. 0 stands for one room.
@@ -62,6 +66,8 @@ const (
 	MemoryLimit = 256 << 20
 	// User and Password are those of all clients, if the cluster has passwords.
 	User, Password = "root", "secret"
+	// JWTKey signs the tokens, with HS256.
+	JWTKey = "the key of all members"
 
 	clientPort, peerPort = 2379, 2380
 	nearby               = 200 * time.Microsecond
@@ -270,6 +276,13 @@ func (c *Cluster) options(m *Member) config.Config {
 	if c.TLS {
 		cfg.ClientTLS, cfg.PeerTLS = m.tls, m.tls
 		cfg.PeerTLS.TrustedCAFile, cfg.PeerTLS.ClientCertAuth = c.ca.File, true
+	}
+	cfg.AuthTokenTTL = cmp.Or(int(c.TokenTTL.Seconds()), cfg.AuthTokenTTL)
+	if c.JWT {
+		key := filepath.Join(c.dir, m.Name+"-jwt.key") // members start at the same time
+		require.NoError(c.t, os.WriteFile(key, []byte(JWTKey), 0o600))
+		cfg.AuthToken = fmt.Sprintf("jwt,sign-method=HS256,priv-key=%s,ttl=%ds", key,
+			cfg.AuthTokenTTL)
 	}
 	if c.Autopilot {
 		cfg.Autopilot = config.AutopilotConfig{Enabled: true, ReplaceAfter: ReplaceAfter}

@@ -92,6 +92,9 @@ var faultKinds = []faultKind{isolate, isolate, cutIncoming, cutOutgoing, cutOneL
 	loseDisk, slowLog, hangLog, hangLog, slowDatabase, hangDatabase, cutAll, cutAll, cutAll,
 	crashAll, slowAll, slowAll}
 
+// shortTokenTTL lets the token of a watch stream expire several times in a run.
+const shortTokenTTL = 20 * time.Second
+
 // slowSync is above the election timeout.
 const slowSync = 1200 * time.Millisecond
 
@@ -178,6 +181,9 @@ func draw(seed uint64) plan {
 	p.clocks = drawClocks(r, len(p.faults))
 	p.misreads, p.misreader = pick(r, "", "", misread.Skips, misread.Alters), r.IntN(p.Voters)
 	p.latePassword = oneIn(2)
+	if p.Passwords && oneIn(2) {
+		p.TokenTTL = shortTokenTTL
+	}
 	return p
 }
 
@@ -186,7 +192,8 @@ func (p plan) String() string {
 	for _, f := range []struct {
 		name string
 		on   bool
-	}{{"passwords", p.Passwords}, {"TLS", p.TLS}, {"no redirects", p.NoRedirects},
+	}{{"passwords", p.Passwords}, {"short tokens", p.TokenTTL > 0}, {"TLS", p.TLS},
+		{"no redirects", p.NoRedirects},
 		{"autopilot", p.Autopilot}, {"archive", p.Archive}, {"local history", p.LocalHistory},
 		{"proxy", p.Proxy}, {"little memory", p.LittleMemory}, {"bulk", p.bulk}, {"quiet", p.quiet},
 		{"idle", p.idle}, {"noisy", p.noisy}, {"late password", p.latePassword},

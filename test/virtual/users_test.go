@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/test/readforms"
@@ -137,6 +138,27 @@ func (p *person) keepSession(ctx context.Context, k goClient) {
 	p.run.add(o)
 }
 
+// watchOnOldStream waits for an event on the stream of the user's first watch, whose token may have
+// expired.
+func watchOnOldStream(ctx context.Context, k goClient) error {
+	key := fmt.Sprint("late/", rand.Int())
+	put, err := k.kv().Put(ctx, &pb.PutRequest{Key: []byte(key)})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	seen := false
+	err = k.Watch(ctx, key, put.Header.Revision, func(*mvccpb.Event) {
+		seen = true
+		cancel()
+	})
+	if seen {
+		return nil
+	}
+	return errors.Join(errWatchEnded, err)
+}
+
 // listTwoPages reads as Kubernetes does, in either form. The second page must fit the first one.
 func listTwoPages(ctx context.Context, kv pb.KVClient) error {
 	form := readforms.All[rand.N(len(readforms.All))]
@@ -178,6 +200,9 @@ func (p *person) keepBusy(k goClient) {
 	})))
 	p.loop(time.Second, unlessQuiet(p.overlap(func() {
 		p.try(listing, func(ctx context.Context) error { return listTwoPages(ctx, k.kv()) })
+	})))
+	p.loop(shortTokenTTL*3/2, unlessQuiet(p.overlap(func() {
+		p.try(newWatch, func(ctx context.Context) error { return watchOnOldStream(ctx, k) })
 	})))
 	p.loop(time.Second, unlessQuiet(func() {
 		held := span{user: p.index}

@@ -51,6 +51,8 @@ type Call struct {
 	renewed atomic.Bool            // a new request has come since caller was found
 	login   atomic.Pointer[login]  // see StayLoggedIn
 	member  bool                   // see AsMember
+	keeps   bool                   // see KeepLogin
+	kept    atomic.Pointer[login]  // nil until its simple token was accepted
 
 	// Recorded is set when the audit log has records of single requests of the call.
 	Recorded atomic.Bool
@@ -107,7 +109,7 @@ func (g *GRPC) Identify(ctx context.Context) (auth.Identity, error) {
 		return c.id, c.err
 	}
 	call.renewed.Store(false)
-	id, err := g.identify(ctx, v)
+	id, err := g.identifyCall(ctx, call, v)
 	call.caller.Store(&caller{v, id, err})
 	return id, err
 }
@@ -117,7 +119,12 @@ func (g *GRPC) identify(ctx context.Context, v *auth.View) (auth.Identity, error
 		return auth.Identity{}, nil
 	}
 	if token := tokenOf(ctx); token != "" {
-		return g.Users.FromToken(ctx, token)
+		id, err := g.Users.FromToken(ctx, token)
+		if err != nil {
+			from, _ := Source(ctx)
+			g.Users.Refusals.Token(token, from, err)
+		}
+		return id, err
 	}
 	if name := g.certificate(ctx); name != "" {
 		return Named(v, name), nil

@@ -41,6 +41,38 @@ func (g *GRPC) logIn(ctx context.Context) (v *auth.View, id auth.Identity, l *lo
 // caller was permitted to write.
 func AsMember(ctx context.Context) context.Context { return &Call{Context: ctx, member: true} }
 
+// KeepLogin lets a stream outlive its simple token. Such a token expires when it is idle, but its
+// client cannot give an open stream another one. A JWT promises its end, so it still expires. Call
+// KeepLogin before other goroutines use the call. c may be nil.
+func (c *Call) KeepLogin() {
+	if c != nil {
+		c.keeps = true
+		c.NextRequest()
+	}
+}
+
+// identifyCall is identify with the rule of KeepLogin.
+func (g *GRPC) identifyCall(ctx context.Context, call *Call, v *auth.View) (auth.Identity, error) {
+	kept := call.kept.Load()
+	if kept != nil && v.Enabled {
+		// The request still counts as a use of the token, which other calls may need.
+		if id, err := g.Users.Tokens.Identify(ctx, tokenOf(ctx), v.Revision); err == nil {
+			return id, nil
+		}
+		if id, err := kept.identity(v); err == nil {
+			return id, nil
+		}
+	}
+	id, err := g.identify(ctx, v)
+	if call.keeps && kept == nil && err == nil && v.Enabled && HasSimpleToken(ctx) {
+		// The token belongs to the password of this table only if no other table has come since.
+		if _, known := v.User(id.User); known && v == g.View().Auth {
+			call.kept.Store(loginOf(v, id.User))
+		}
+	}
+	return id, err
+}
+
 // StayLoggedIn makes Identify return the present caller for the rest of the call, whatever becomes
 // of its token. It is for calls that have one request and no limit in time.
 func (g *GRPC) StayLoggedIn(ctx context.Context) {

@@ -1,44 +1,34 @@
 package access
 
 import (
+	"hash/maphash"
 	"log/slog"
-	"slices"
-	"sync"
 	"time"
+
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/base/logging"
-)
-
-const (
-	// maxFailingHosts bounds the hosts whose failed logins a member counts.
-	maxFailingHosts = 32
-	// A host is forgotten after failuresKept without a failed login.
-	failuresKept = time.Minute
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Refusals tells the operator which credentials a member refuses, and why. Clients get only etcd's
 // errors. A nil Refusals tells nothing.
 type Refusals struct {
 	// Each kind has its own limit, so that a frequent one hides no other.
-	logins logging.Repeated
-	tokens logging.Repeated
-	names  logging.Repeated
+	logins  logging.Repeated
+	tokens  logging.Repeated
+	names   logging.Repeated
+	callers logging.Repeated // with refused tokens of any kind
 
-	mu    sync.Mutex
-	hosts []failingHost // the latest failure is last
-}
-
-type failingHost struct {
-	host  string
-	count int
-	last  time.Time
+	failedLogins  streaks
+	refusedTokens streaks
 }
 
 // NewRefusals returns Refusals that write to a log.
 func NewRefusals(log *slog.Logger) *Refusals {
-	r := &Refusals{}
-	r.logins.Log, r.tokens.Log, r.names.Log = log, log, log
+	r := &Refusals{refusedTokens: streaks{spacing: time.Second}}
+	r.logins.Log, r.tokens.Log, r.names.Log, r.callers.Log = log, log, log, log
 	return r
 }
 
@@ -49,19 +39,19 @@ func (r *Refusals) Login(user, from string) {
 	}
 	r.logins.Warn("a login has a wrong password or an unknown user",
 		"user", logging.Shown(user), "remote-addr", from)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now := failingHost{host: address.Host(from), count: 1, last: time.Now()}
-	i := slices.IndexFunc(r.hosts, func(h failingHost) bool { return h.host == now.host })
-	if i >= 0 && time.Since(r.hosts[i].last) < failuresKept {
-		now.count += r.hosts[i].count
+	r.failedLogins.add(address.Host(from), 0)
+}
+
+var tokenSeed = maphash.MakeSeed()
+
+// Token notes the outcome of the check of a token, if that is a refusal.
+func (r *Refusals) Token(token, from string, err error) {
+	if r == nil || (err != wire.ErrInvalidAuthToken && err != wire.ErrAuthOldRevision) {
+		return
 	}
-	if i >= 0 {
-		r.hosts = slices.Delete(r.hosts, i, i+1)
-	} else if len(r.hosts) == maxFailingHosts {
-		r.hosts = slices.Delete(r.hosts, 0, 1)
-	}
-	r.hosts = append(r.hosts, now)
+	r.callers.Warn("refused a token: its client must log in again", "remote-addr", from,
+		"error", status.Convert(err).Message())
+	r.refusedTokens.add(address.Host(from), maphash.String(tokenSeed, token))
 }
 
 // FailedLogins returns the number of failed logins of each host whose logins still fail.
@@ -69,15 +59,16 @@ func (r *Refusals) FailedLogins() map[string]int {
 	if r == nil {
 		return nil
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	counts := map[string]int{}
-	for _, h := range r.hosts {
-		if time.Since(h.last) < failuresKept {
-			counts[h.host] = h.count
-		}
+	return r.failedLogins.longest()
+}
+
+// RefusedTokens returns for each host in how many seconds one and the same token was refused. A
+// client that logs in again has 1, however many of its calls were under way.
+func (r *Refusals) RefusedTokens() map[string]int {
+	if r == nil {
+		return nil
 	}
-	return counts
+	return r.refusedTokens.longest()
 }
 
 func (r *Refusals) noteToken(user, reason string) {

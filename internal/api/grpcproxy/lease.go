@@ -47,8 +47,13 @@ type renewed struct {
 // serve handles the stream of one client: this goroutine sends, and another one reads requests. It
 // ends with the stream.
 func (l *leases) serve(ctx context.Context, st grpc.ServerStream) error {
-	shared := l.join(ctx)
+	shared, hadClients := l.join(ctx)
 	defer l.leave(shared)
+	if hadClients { // their streams may have outlived the token
+		if err := l.p.checkToken(ctx); err != nil {
+			return err
+		}
+	}
 	waiting := make(chan *renewal, maxRenewals)
 	failed := make(chan error, 1)
 	others := len(l.p.client.Load().Endpoints()) - 1
@@ -104,7 +109,7 @@ func (l *leases) serve(ctx context.Context, st grpc.ServerStream) error {
 }
 
 // join returns the shared streams for the credentials of a call.
-func (l *leases) join(ctx context.Context) *renewals {
+func (l *leases) join(ctx context.Context) (_ *renewals, hadClients bool) {
 	id, md := identityOf(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,7 +120,7 @@ func (l *leases) join(ctx context.Context) *renewals {
 		l.streams[id] = r
 	}
 	r.clients++
-	return r
+	return r, r.clients > 1
 }
 
 // leave ends the shared streams after its last client.

@@ -31,6 +31,7 @@ type watches struct {
 	p       *Proxy
 	wg      sync.WaitGroup // the goroutines of the sources
 	unasked prompt.Budget
+	groups  watchGroups
 
 	mu     sync.Mutex
 	shared map[watchKey]*source
@@ -38,7 +39,8 @@ type watches struct {
 }
 
 func newWatches(p *Proxy) *watches {
-	return &watches{p: p, shared: map[watchKey]*source{}, of: map[*watcher]*source{}}
+	return &watches{p: p, shared: map[watchKey]*source{}, of: map[*watcher]*source{},
+		groups: watchGroups{groups: map[string]*watchGroup{}}}
 }
 
 // wait returns when all sources have ended. The context of the proxy has ended before.
@@ -66,7 +68,7 @@ type source struct {
 // add gives a watcher a source of its own.
 func (ws *watches) add(w *watcher) {
 	src := &source{ws: ws, key: w.key, next: w.next, watchers: map[*watcher]struct{}{w: {}}}
-	ctx, cancel := context.WithCancel(withMetadata(ws.p.ctx, w.s.upstream(w.progress)))
+	ctx, cancel := context.WithCancel(withMetadata(ws.p.ctx, w.s.upstream(w.key.notifies)))
 	src.cancel = cancel
 	src.alone, src.endAlone = context.WithCancel(ctx)
 	ws.mu.Lock()
@@ -179,7 +181,9 @@ func (src *source) takeAll() []*watcher {
 func (src *source) handOver(resp *client.WatchResponse) {
 	if resp.Canceled {
 		for _, w := range src.takeAll() {
-			if resp.CompactRevision != 0 && w.confirmed && w.next > src.next {
+			if isOutdated(resp) {
+				w.endOutdated(resp)
+			} else if resp.CompactRevision != 0 && w.confirmed && w.next > src.next {
 				src.ws.add(w) // the compaction has removed events that this client has
 			} else {
 				w.end(resp)
@@ -267,11 +271,6 @@ func (w *watcher) end(resp *client.WatchResponse) {
 		w.s.fail(statusOf(err)) // the stream to the member has failed for good
 		return
 	}
-	if w.confirmed && (errors.Is(err, rpctypes.ErrInvalidAuthToken) ||
-		errors.Is(err, rpctypes.ErrAuthOldRevision)) {
-		w.s.fail(errTokenLost)
-		return
-	}
 	r := &pb.WatchResponse{Header: resp.Header, Canceled: true, CancelReason: resp.CancelReason,
 		CompactRevision: resp.CompactRevision}
 	if !w.confirmed {
@@ -279,6 +278,22 @@ func (w *watcher) end(resp *client.WatchResponse) {
 		r.Created, r.WatchId = true, client.InvalidWatchID
 	}
 	w.s.put(delivery{w: w, resp: r})
+}
+
+// endOutdated is end for a watch whose token the cluster has refused.
+func (w *watcher) endOutdated(resp *client.WatchResponse) {
+	if w.confirmed {
+		w.s.fail(errTokenLost)
+		return
+	}
+	if w.tryOtherUpstream() {
+		return
+	}
+	w.refused = true
+	w.s.put(delivery{w: w, outdated: true, compacted: resp.CompactRevision,
+		resp: &pb.WatchResponse{Header: resp.Header, WatchId: client.InvalidWatchID, Created: true,
+			Canceled: true, CancelReason: resp.CancelReason}})
+	w.confirm()
 }
 
 // statusOf returns the gRPC status of an error of package client.

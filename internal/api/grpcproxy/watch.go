@@ -2,6 +2,7 @@ package grpcproxy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -12,7 +13,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -24,21 +24,24 @@ import (
 // watchStream is the watch stream of one client. One goroutine reads requests, one sends
 // responses, and those of the sources (source.go) fill the queue.
 type watchStream struct {
-	p        *Proxy
-	ctx      context.Context
-	st       grpc.ServerStream
-	identity string
-	out      *queue
-	failed   chan error // has space for one error
+	p      *Proxy
+	ctx    context.Context
+	st     grpc.ServerStream
+	group  string // see watchGroup
+	out    *queue
+	failed chan error // has space for one error
 	// listens is set while the client may wait for a progress response, or polls.
 	listens atomic.Bool
 
 	mu       sync.Mutex
 	watchers map[int64]*watcher
 
-	nextID int64 // for the goroutine that reads requests
+	// for the goroutine that reads requests
+	nextID   int64
+	unproven bool // see proveToken
 
 	// for the goroutine that sends
+	admitted bool               // the cluster has accepted a watch
 	progress map[*watcher]bool  // watchers that a requested progress response still waits for
 	kinds    map[bool]bool      // the streams to the cluster that have got it: see upstream
 	answered []*watcher         // those that it no longer waits for
@@ -63,6 +66,8 @@ type watcher struct {
 	over    bool  // its last response was sent
 	told    int64 // the revision of the last event or notice
 	created bool  // the client has got the ID
+	// resumesAt is a revision that the client would ask for on a new stream, or an earlier one.
+	resumesAt int64
 
 	// for the goroutine of its source
 	confirmed bool  // the client has a response to its request
@@ -82,7 +87,11 @@ type delivery struct {
 	notice bool
 	// periodic means that the member has sent the notice to this watch, and not after a request.
 	periodic bool
-	slots    int64 // that it takes in the queue
+	// outdated means that the response refuses a watch because of its token. compacted is what the
+	// member has told with it.
+	outdated  bool
+	compacted int64
+	slots     int64 // that it takes in the queue
 }
 
 func (ws *watches) serve(ctx context.Context, st grpc.ServerStream) error {
@@ -92,7 +101,9 @@ func (ws *watches) serve(ctx context.Context, st grpc.ServerStream) error {
 		watchers: map[int64]*watcher{}, header: &pb.ResponseHeader{},
 		held: map[*watcher]*pb.ResponseHeader{}, turn: time.NewTimer(0)}
 	defer s.turn.Stop()
-	s.identity, _ = identityOf(ctx)
+	identity, _ := identityOf(ctx)
+	s.group, s.unproven = ws.groups.join(identity)
+	defer ws.groups.leave(identity)
 	defer func() {
 		cancel()
 		s.mu.Lock()
@@ -170,9 +181,12 @@ func (s *watchStream) receive() {
 // create starts a watch and waits until the cluster has confirmed it, because clients expect the
 // responses in the order of their requests.
 func (s *watchStream) create(q *pb.WatchCreateRequest) {
+	if !s.proveToken() {
+		return
+	}
 	w := &watcher{s: s, progress: q.ProgressNotify, fragment: q.Fragment, next: q.StartRevision,
-		settled: make(chan struct{})}
-	w.key = keyOf(s.identity, q, s.p.namespace)
+		resumesAt: q.StartRevision, settled: make(chan struct{})}
+	w.key = keyOf(s.group, q, s.p.namespace)
 	s.mu.Lock()
 	refusal := ""
 	switch _, taken := s.watchers[q.WatchId]; {
@@ -197,8 +211,7 @@ func (s *watchStream) create(q *pb.WatchCreateRequest) {
 	}
 	s.mu.Unlock()
 	if refusal != "" {
-		s.put(delivery{resp: &pb.WatchResponse{WatchId: client.InvalidWatchID, Created: true,
-			Canceled: true, CancelReason: refusal}})
+		s.refuse(refusal)
 		return
 	}
 	s.p.watches.add(w)
@@ -209,6 +222,12 @@ func (s *watchStream) create(q *pb.WatchCreateRequest) {
 		}
 	case <-s.ctx.Done():
 	}
+}
+
+// refuse answers the request for a watch that the cluster has not seen.
+func (s *watchStream) refuse(reason string) {
+	s.put(delivery{resp: &pb.WatchResponse{WatchId: client.InvalidWatchID, Created: true,
+		Canceled: true, CancelReason: reason}})
 }
 
 func (s *watchStream) cancel(id int64) {
@@ -232,6 +251,8 @@ func (s *watchStream) send(d delivery) error {
 		return s.st.SendMsg(d.resp)
 	case d.w.over:
 		return nil // its source did not know yet that the client has cancelled the watch
+	case d.outdated && s.mayLogInAgain(d.compacted):
+		return errTokenLost
 	}
 	_, wasHeld := s.held[d.w]
 	delete(s.held, d.w) // after this response, the notice would go back
@@ -241,6 +262,7 @@ func (s *watchStream) send(d delivery) error {
 	s.header = d.resp.Header
 	if n := len(d.resp.Events); n > 0 {
 		d.w.told = d.resp.Events[n-1].Kv.ModRevision
+		d.w.resumesAt = d.w.told + 1
 	}
 	if d.notice {
 		d.w.told = max(d.w.told, d.resp.Header.Revision)
@@ -256,9 +278,10 @@ func (s *watchStream) send(d delivery) error {
 	}
 	if d.resp.WatchId != client.InvalidWatchID {
 		d.resp.WatchId, d.w.created = d.w.id, true
+		d.w.resumesAt, s.admitted = cmp.Or(d.w.resumesAt, d.resp.Header.Revision), true
 		if d.resp.Created && len(s.progress) > 0 {
 			s.progress[d.w] = true // it may begin in the past, and lag behind the others
-			if err := s.askCluster(d.w.progress); err != nil {
+			if err := s.askCluster(d.w.key.notifies); err != nil {
 				return err
 			}
 		}
@@ -306,7 +329,7 @@ func (s *watchStream) askProgress() error {
 	s.listens.Store(true)
 	s.schedule.Asked(time.Now())
 	for w := range s.progress {
-		if err := s.askCluster(w.progress); err != nil {
+		if err := s.askCluster(w.key.notifies); err != nil {
 			return err
 		}
 	}
@@ -383,7 +406,7 @@ func fragments(r *pb.WatchResponse, limit int) (out []*pb.WatchResponse) {
 
 // watchKey is what two watches must have in common to share a watch of the cluster.
 type watchKey struct {
-	identity string
+	group    string
 	key      string // in the cluster
 	end      string // in the cluster
 	prevKV   bool
@@ -391,15 +414,16 @@ type watchKey struct {
 	noDelete bool
 	progress bool
 	pieces   bool
+	notifies bool // it is on the stream for watches with notifications: see upstream
 }
 
-func keyOf(identity string, q *pb.WatchCreateRequest, n namespace) watchKey {
+func keyOf(group string, q *pb.WatchCreateRequest, n namespace) watchKey {
 	key := string(q.Key)
 	if key == "" {
 		key = "\x00"
 	}
 	return watchKey{
-		identity: identity,
+		group:    group,
 		key:      string(n) + key,
 		end:      n.end(string(q.RangeEnd)),
 		prevKV:   q.PrevKv,
@@ -407,6 +431,7 @@ func keyOf(identity string, q *pb.WatchCreateRequest, n namespace) watchKey {
 		noDelete: slices.Contains(q.Filters, pb.WatchCreateRequest_NODELETE),
 		progress: q.ProgressNotify,
 		pieces:   q.Fragment,
+		notifies: q.ProgressNotify,
 	}
 }
 
@@ -429,6 +454,3 @@ func (k watchKey) options(next int64) []client.OpOption {
 	}
 	return o
 }
-
-var errTokenLost = status.Error(codes.Unavailable,
-	"the cluster no longer accepts the token of this stream: log in again")

@@ -49,6 +49,7 @@ type keepAlives struct {
 // Only a client that reads no responses delays it, until the connection ends.
 func (s *leaseServer) keepAlive(st grpc.ServerStream) error {
 	ctx := st.Context()
+	access.CallOf(ctx).KeepLogin()
 	k := &keepAlives{leaseServer: s, st: st, ctx: ctx, from: s.access.CallerOf(ctx),
 		movable: movableIn(ctx), wake: make(chan struct{}, 1), room: make(chan struct{}, 1)}
 	for received := rpc.EachRequest(st, k.receive); ; {

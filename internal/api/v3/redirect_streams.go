@@ -84,12 +84,8 @@ func streamKindOf(ctx context.Context, method string) (_ streamKind, movable boo
 		oneWay: !keepAlive && needsLeader(ctx) && logsIn && !keepsToken}, true
 }
 
-// viaHTTPProxy reports whether a proxy says that it carries a call. Go's reverse proxy does not
-// pass on the end of a stream while the client sends nothing. A move would silence its watch.
-func viaHTTPProxy(ctx context.Context) bool {
-	has := func(name string) bool { return len(rpc.Metadata(ctx, name)) > 0 }
-	return has("x-forwarded-for") || has("forwarded") || has("via")
-}
+// viaHTTPProxy reports whether a move might silence the watches of a call.
+func viaHTTPProxy(ctx context.Context) bool { return access.ViaHTTPProxy(ctx) }
 
 // movableStream is an open stream that a sick member may end.
 type movableStream struct {

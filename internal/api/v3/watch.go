@@ -34,6 +34,7 @@ type watchServer struct{ *service }
 func (s *watchServer) watch(st grpc.ServerStream) error {
 	ctx, cancel := context.WithCancel(st.Context())
 	defer cancel()
+	access.CallOf(ctx).KeepLogin()
 	out := &watchSender{st: st, metrics: s.cfg.Metrics, bundles: rpc.TakesBundles(st)}
 	interval := s.cfg.ProgressInterval
 	maxResponse, limit := int64(0), s.cfg.Memory
@@ -145,9 +146,14 @@ func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream, permit *acc
 						return err
 					} else if err != nil {
 						c.Refused = status.Convert(err).Err().Error() // as text with the code
+						c.Compacted = s.compactionFor(st.Context(), err)
 					}
 				}
 				s.watchRequest(st.Context(), q, err)
+				// Without an accepted watch, the next stream might fail in the same way, for ever.
+				if accepted && isOutdated(err) && prepareNewLogin(st.Context(), w) {
+					return errLogInAgain
+				}
 				accepted = accepted || err == nil
 				if err != nil && !accepted && s.isAnonymous(st.Context()) {
 					if refused++; refused > maxRefusedWatches {

@@ -122,6 +122,12 @@ func split(token string) (prefix string, index uint64, ok bool) {
 	return prefix, index, len(prefix) == prefixLetters && err == nil
 }
 
+// IsSimple reports whether a text has the form of a simple token.
+func IsSimple(token string) bool {
+	_, _, ok := split(token)
+	return ok
+}
+
 func join(prefix string, index uint64) string {
 	return prefix + "." + strconv.FormatUint(index, 10)
 }

@@ -1,0 +1,28 @@
+package access
+
+import (
+	"context"
+
+	"github.com/cairn-kv/cairn/internal/api/access/token"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
+)
+
+// What the metadata of a call tell about its client. Members and the gRPC proxy both ask.
+
+// ViaHTTPProxy reports whether a proxy says that it carries a call. Go's reverse proxy does not
+// pass on the end of a stream while the client sends nothing.
+func ViaHTTPProxy(ctx context.Context) bool {
+	has := func(name string) bool { return len(rpc.Metadata(ctx, name)) > 0 }
+	return has("x-forwarded-for") || has("forwarded") || has("via")
+}
+
+// HasSimpleToken reports whether a call has a token that expires when it is not used.
+func HasSimpleToken(ctx context.Context) bool { return token.IsSimple(tokenOf(ctx)) }
+
+// LogsInForEachStream reports whether the client answers the end of a watch stream with a login and
+// a new stream. etcd's Go client does, unless its token is from an outside issuer: then it has no
+// password, and comes back with the same token.
+func LogsInForEachStream(ctx context.Context) bool {
+	isGo := len(rpc.Metadata(ctx, "client-api-version")) > 0
+	return isGo && !ViaHTTPProxy(ctx) && !token.OfOtherIssuer(tokenOf(ctx))
+}
