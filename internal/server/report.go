@@ -163,6 +163,8 @@ func (s *Server) ownReport() survey.Report {
 		r.Undo.Revision, r.Undo.Time = s.past.Reach(view)
 	}
 	r.FailedLogins = s.users.Refusals.FailedLogins()
+	r.RefusedTokens = s.users.Refusals.RefusedTokens()
+	r.DefaultURLs, r.MisledHost = s.advertised.IsDefault, s.advertised.Misled()
 	if view.Auth.Enabled {
 		r.TokenKey = token.KeyID(s.tokens)
 	}

@@ -119,6 +119,12 @@ type Report struct {
 	// FailedLogins counts, by host, the failed logins that have followed each other closely until
 	// now. Each user can read a report, so it names no user.
 	FailedLogins map[string]int `json:"failedLogins,omitempty"`
+	// RefusedTokens counts, by host, the seconds in which one and the same token was refused.
+	RefusedTokens map[string]int `json:"refusedTokens,omitempty"`
+	// DefaultURLs is set if a remote caller gets its own endpoint in the place of a loopback URL of
+	// this member. MisledHost is the last remote caller that has got one, of any member.
+	DefaultURLs bool   `json:"defaultClientURLs,omitempty"`
+	MisledHost  string `json:"misledHost,omitempty"`
 	// TokenKey is equal for members that accept each other's tokens. It is empty without users.
 	TokenKey string `json:"tokenKey,omitempty"`
 	// NeedsInit is set while a cluster of "cairn cluster new" has no authentication.

@@ -173,6 +173,14 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `来自 ${v.hosts} 的登录持续失败`,
     "请为那里的程序配置当前密码，或屏蔽该地址。成员日志中有用户名：请搜索 wrong password。",
   ],
+  "refused-tokens": (v) => [
+    `来自 ${v.hosts} 的同一个令牌被反复拒绝`,
+    "那里的程序没有重新登录：请重启它。如果问题再次出现，请参阅 docs/zh/guide/auth.md。",
+  ],
+  "loopback-url": (v) => [
+    `公布的地址是 ${v.urls}，其他机器上的客户端无法访问${v.host ? `。${v.host} 查询过该地址` : ""}`,
+    "请把 --advertise-client-urls 设为客户端能访问的地址，并重启该成员。然后重启会同步端点的客户端，例如 go-zero。",
+  ],
   "token-keys": (v) => [
     `成员互相拒绝对方的令牌（${v.keys}）`,
     "请让所有成员使用相同的 --auth-token 和密钥，并重启更改过的成员。",

@@ -67,6 +67,8 @@ func Judge(visits []survey.Visit, now time.Time) []Finding {
 	j.renewals()
 	j.tokenKeys()
 	j.failedLogins()
+	j.refusedTokens()
+	j.loopbackURLs()
 	j.memberLists()
 	j.moves()
 	j.olderCopies()

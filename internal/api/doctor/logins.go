@@ -4,16 +4,18 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/survey"
 )
 
-// typingMistakes is the number of failed logins in a row that a person may have.
+// typingMistakes is the number of refusals in a row that a person may have.
 const typingMistakes = 5
 
-// failedLogins finds hosts with an old password, and those that guess.
-func (j *judge) failedLogins() {
+// refusedHosts lists the hosts that a member has refused more often than that, or returns "".
+func (j *judge) refusedHosts(refusals func(*survey.Report) map[string]int) string {
 	counts := map[string]int{}
 	for _, r := range j.reports {
-		for host, n := range r.FailedLogins {
+		for host, n := range refusals(r) {
 			// One mistyped password of "cairn doctor" fails at each member.
 			counts[host] = max(counts[host], n)
 		}
@@ -24,11 +26,31 @@ func (j *judge) failedLogins() {
 			hosts = append(hosts, fmt.Sprintf("%s (%d)", host, n))
 		}
 	}
-	if len(hosts) == 0 {
+	slices.Sort(hosts)
+	return strings.Join(hosts, ", ")
+}
+
+// refusedTokens finds clients that keep a token although it is refused.
+func (j *judge) refusedTokens() {
+	list := j.refusedHosts(func(r *survey.Report) map[string]int { return r.RefusedTokens })
+	if list == "" {
 		return
 	}
-	slices.Sort(hosts)
-	list := strings.Join(hosts, ", ")
+	j.add(Finding{
+		Code: "refused-tokens",
+		What: "the same token is refused again and again from " + list,
+		Advice: "the program there does not log in again: restart it. If this comes back, " +
+			"see docs/guide/auth.md#tokens",
+		Values: values{"hosts": list},
+	})
+}
+
+// failedLogins finds hosts with an old password, and those that guess.
+func (j *judge) failedLogins() {
+	list := j.refusedHosts(func(r *survey.Report) map[string]int { return r.FailedLogins })
+	if list == "" {
+		return
+	}
 	j.add(Finding{
 		Code: "failed-logins",
 		What: "logins keep failing from " + list,
