@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -232,6 +233,10 @@ func (c *Client) streamOpen(
 	ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, full string,
 	open grpc.Streamer, opts ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
+	hasParts := methods.Of(full).Shape == methods.Parts
+	if hasParts {
+		ctx = metadata.AppendToOutgoingContext(ctx, refusal.RepeatsPartsKey, "true")
+	}
 	callCtx, _ := c.outgoing(ctx)
 	patient := c.servers.await(ctx)
 	s, err := open(callCtx, desc, cc, full, opts...)
@@ -240,7 +245,7 @@ func (c *Client) streamOpen(
 		c.noteTransport(err)
 		return nil, err
 	}
-	if methods.Of(full).Shape != methods.Parts {
+	if !hasParts {
 		return s, nil
 	}
 	return &partsStream{

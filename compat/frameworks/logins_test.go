@@ -10,13 +10,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/zeromicro/go-zero/core/discov"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"google.golang.org/grpc/metadata"
-
-	"github.com/zeromicro/go-zero/core/discov"
 
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -144,12 +143,12 @@ func TestGoZeroRegistersOnceAfterItsTokenHasExpired(t *testing.T) {
 		_, err := s.admin.Revoke(t.Context(), s.keys(t, "orders.rpc/")[0])
 		require.NoError(t, err)
 		if s.refuses {
-			testtime.Until(t, "leases leak", func() bool { return len(s.keys(t, "orders.rpc/")) > 2 })
+			testtime.Until(t, "a leak", func() bool { return len(s.keys(t, "orders.rpc/")) > 2 })
 			return
 		}
 		testtime.Until(t, "a new key", func() bool { return len(s.keys(t, "orders.rpc/")) > 0 })
 
-		// The publisher puts a deleted key back. So its watch works, and it has stopped registering.
+		// The publisher puts a deleted key back. So its watch works, and it registers no more.
 		registered := s.keys(t, "orders.rpc/")
 		s.awaitExpiry(t)
 		_, err = s.admin.Delete(t.Context(), "orders.rpc/", clientv3.WithPrefix())

@@ -150,6 +150,9 @@ const StartingPrefix = refusal.StartingPrefix
 // HidesProgressKey is the metadata with which a client accepts progress for all its watchers.
 const HidesProgressKey = refusal.HidesProgressKey
 
-// AsksCompactionKey is the metadata of a watch stream of the gRPC proxy. If a member refuses a watch
-// there because of the token, the response has its compacted revision, or 1.
+// RepeatsPartsKey is the metadata with which a client says that it repeats a RangeStream.
+const RepeatsPartsKey = refusal.RepeatsPartsKey
+
+// AsksCompactionKey is the metadata of a watch stream of the gRPC proxy. If a member refuses a
+// watch there because of the token, the response has its compacted revision, or 1.
 const AsksCompactionKey = "cairn-asks-compaction"

@@ -113,6 +113,10 @@ func TestAListWithOneEndpointWaitsForItsMember(t *testing.T) {
 			pb.NewKVClient(s.Cairn(m.URL()).ActiveConnection())}
 		m.Isolate()
 		time.AfterFunc(5*time.Second, s.Repair)
+		s.meanwhile(func(ctx context.Context) {
+			// The refusals of this call end the connection before a reset does.
+			_, _ = clients[0].Range(ctx, &pb.RangeRequest{Key: []byte("other")})
+		})
 		s.together(90, func(i int) {
 			time.Sleep(time.Duration(i) * 53 * time.Millisecond)
 			_, err := form.Read(s.within(callTimeout), clients[i%3], allPods())

@@ -233,8 +233,8 @@ func TestAnEmptyOldStreamGoesOnOrEnds(t *testing.T) {
 	tellOldStreams(t, func(t *testing.T, s oldStreams) {
 		stream := s.logInOnce().watchStream()
 		require.Empty(t, askForWatch(stream, "app/first"))
-		require.NoError(t, stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{
-			CancelRequest: &pb.WatchCancelRequest{}}}))
+		cancel := &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{}}
+		require.NoError(t, stream.Send(&pb.WatchRequest{RequestUnion: cancel}))
 		s.ok(stream.Recv())
 		s.expire()
 		if s.JWT || s.Proxy {

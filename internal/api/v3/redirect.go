@@ -62,7 +62,7 @@ func CallerOf(ctx context.Context) wire.Caller {
 		return c
 	}
 	method, _ := grpc.Method(ctx)
-	if retries(ctx) && methods.Of(method).Redirect == methods.OneStep {
+	if retries(ctx) && redirectOf(ctx, methods.Of(method)) == methods.OneStep {
 		return wire.CallerRetries
 	}
 	return wire.CallerStays
@@ -73,7 +73,7 @@ func retries(ctx context.Context) bool { return len(rpc.Metadata(ctx, "client-ap
 
 // callKey is the same for all attempts of a call. They may use several connections.
 type callKey struct {
-	connection connection // only of a keep-alive stream, in place of all else
+	connection connection // only of a keep-alive stream, in place of all else, and in noteReset
 	host       string
 	method     string
 	request    uint64 // a hash
@@ -166,13 +166,14 @@ func keyOf(ctx context.Context, method string, req any) callKey {
 // handleOrRedirect is handle, unless the client should ask another member.
 func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 	handler grpc.UnaryHandler) (any, error) {
-	if c.m.row.Redirect == methods.Resets {
+	how := redirectOf(c.ctx, c.m.row)
+	if how == methods.Resets {
 		return g.handleOrReset(ctx, c, handler)
 	}
 	h, changed := g.cfg.Health.Health()
 	method := c.info.FullMethod
 	well := h.Stage == wire.StageWell && !g.cfg.Health.DiskFull()
-	redirects := c.m.row.Redirect == methods.OneStep || c.m.row.Redirect == methods.Upfront
+	redirects := how == methods.OneStep || how == methods.Upfront
 	if well || !redirects || !retries(c.ctx) {
 		return g.handle(ctx, c, handler)
 	}

@@ -5,7 +5,9 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // etcd's client never repeats a RangeStream. But gRPC repeats each call once if the server resets
@@ -15,14 +17,24 @@ import (
 // forgetResets covers the time for which a client is kept away, and its new connection.
 const forgetResets = 3 * stayAway
 
-// handleOrReset is handleOrRedirect for a response in parts. All refusals come before the first one.
+// redirectOf returns how a sick member sends a call of a method away. cairn's client repeats a
+// response in parts as often as any other read, and says so.
+func redirectOf(ctx context.Context, m methods.Method) methods.Redirect {
+	if m.Redirect == methods.Resets && len(rpc.Metadata(ctx, wire.RepeatsPartsKey)) > 0 {
+		return methods.OneStep
+	}
+	return m.Redirect
+}
+
+// handleOrReset is handleOrRedirect for other clients. Each refusal comes before the first part.
 func (g *interceptor) handleOrReset(ctx context.Context, c *unaryCall,
 	handler grpc.UnaryHandler) (any, error) {
-	if !retries(c.ctx) || viaHTTPProxy(c.ctx) { // a proxy would make an error of the reset
+	// A proxy would make an error of the reset.
+	if !retries(c.ctx) || viaHTTPProxy(c.ctx) || connectionOf(c.ctx) == nil {
 		return g.handle(ctx, c, handler)
 	}
 	key := keyOf(ctx, c.info.FullMethod, c.req)
-	if g.wasReset(key) {
+	if g.wasReset(ctx, key) {
 		resp, err := g.handle(ctx, c, handler)
 		// Without a deadline, this may be another call with the same request, which still has its
 		// second attempt.
@@ -42,7 +54,7 @@ func (g *interceptor) handleOrReset(ctx context.Context, c *unaryCall,
 		// An election must not cost the second attempt: the next member might refuse it, too.
 		starts := g.trafficFacts().Obstacle() != ""
 		if starts || (h.Stage >= wire.StageLasting && h.Redirects()) {
-			g.resets.set(key, 1)
+			g.noteReset(ctx, key)
 			g.keepAway(ctx)
 			partsIn(ctx).reset = true
 			return nil, err
@@ -53,8 +65,8 @@ func (g *interceptor) handleOrReset(ctx context.Context, c *unaryCall,
 	}
 }
 
-// tryParts is tryWhileSick. But a member that falls sick while it waits for the caller's login would
-// call the token invalid, and etcd's client does not log in again for a stream. A read is refused.
+// tryParts is tryWhileSick, but it waits for the caller's login with a read, which a member refuses
+// when it falls sick. Otherwise the token would count as invalid, and the client would give up.
 func (g *interceptor) tryParts(ctx context.Context, c *unaryCall, handler grpc.UnaryHandler,
 	h wire.Health) (any, error) {
 	if h.Stage == wire.StageWell && g.missesLogin(ctx) {
@@ -65,13 +77,23 @@ func (g *interceptor) tryParts(ctx context.Context, c *unaryCall, handler grpc.U
 	return g.tryWhileSick(ctx, c, handler, h)
 }
 
+// noteReset remembers a call, and the connection that it has to leave.
+func (g *interceptor) noteReset(ctx context.Context, key callKey) {
+	g.resets.set(key, 1)
+	key.connection = connectionOf(ctx)
+	g.resets.set(key, 1)
+}
+
 // wasReset reports whether a call is probably the second attempt of one that this member has reset.
-// The delays of the network can move its deadline into a neighbouring interval.
-func (g *interceptor) wasReset(key callKey) bool {
+// That attempt comes on another connection. The delays of the network can move its deadline into a
+// neighbouring interval.
+func (g *interceptor) wasReset(ctx context.Context, key callKey) bool {
 	for _, shift := range []int64{0, -1, 1} {
-		near := key
-		near.deadline += shift
-		if g.resets.get(near).count > 0 {
+		anywhere := key
+		anywhere.deadline += shift
+		here := anywhere
+		here.connection = connectionOf(ctx)
+		if g.resets.get(anywhere).count > 0 && g.resets.get(here).count == 0 {
 			return true
 		}
 	}
