@@ -40,6 +40,9 @@ func (g *interceptor) parts(srv any, st grpc.ServerStream, method string,
 	ctx := context.WithValue(st.Context(), partsKey{}, call)
 	_, err := g.unary(ctx, request, &grpc.UnaryServerInfo{FullMethod: method},
 		func(ctx context.Context, _ any) (any, error) {
+			if err := g.awaitLogin(ctx); err != nil {
+				return nil, err
+			}
 			counted := &countedStream{ServerStream: st, m: m, ctx: ctx}
 			return nil, handler(srv, &partsStream{counted, call, request})
 		})

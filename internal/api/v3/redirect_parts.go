@@ -47,7 +47,7 @@ func (g *interceptor) handleOrReset(ctx context.Context, c *unaryCall,
 		if h.Stage == wire.StageRecovering {
 			return g.handle(ctx, c, handler) // the member serves, so the attempt is saved
 		}
-		resp, err := g.tryParts(wire.WithCaller(ctx, wire.CallerRetries), c, handler, h)
+		resp, err := g.tryWhileSick(wire.WithCaller(ctx, wire.CallerRetries), c, handler, h)
 		if !wire.IsRefusal(err) {
 			return resp, err
 		}
@@ -65,16 +65,17 @@ func (g *interceptor) handleOrReset(ctx context.Context, c *unaryCall,
 	}
 }
 
-// tryParts is tryWhileSick, but it waits for the caller's login with a read, which a member refuses
-// when it falls sick. Otherwise the token would count as invalid, and the client would give up.
-func (g *interceptor) tryParts(ctx context.Context, c *unaryCall, handler grpc.UnaryHandler,
-	h wire.Health) (any, error) {
-	if h.Stage == wire.StageWell && g.missesLogin(ctx) {
-		if err := g.Read(ctx); wire.IsRefusal(err) {
-			return nil, err
-		}
+// awaitLogin waits for a login that this member has not applied, and returns a refusal if the
+// member falls sick meanwhile. Otherwise the token would count as invalid. After that error, etcd's
+// client logs in again for a Range, but not for a stream.
+func (g *interceptor) awaitLogin(ctx context.Context) error {
+	if CallerOf(ctx) != wire.CallerRetries || !g.missesLogin(ctx) {
+		return nil
 	}
-	return g.tryWhileSick(ctx, c, handler, h)
+	if err := g.Read(ctx); wire.IsRefusal(err) {
+		return err
+	}
+	return nil
 }
 
 // noteReset remembers a call, and the connection that it has to leave.
