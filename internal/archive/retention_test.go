@@ -118,3 +118,16 @@ func TestADeletionOfTheLogEndsAtItsFirstFailure(t *testing.T) {
 		require.True(t, w.stores(logName(s.own.Name, perFolder+5)), "a gap would hide the rest")
 	})
 }
+
+func TestTheSearchForTheStartOfTheLogEndsAtAnEmptyFolder(t *testing.T) {
+	w := newWorld(t)
+	w.putLog("t", 5, 2*perFolder+5)
+	for from, want := range map[uint64]uint64{perFolder: 0, 3 * perFolder: 2 * perFolder} {
+		got, err := w.startOfLog(t.Context(), "t", from)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+	w.failCalls(logFolder("t", 0))
+	_, err := w.startOfLog(t.Context(), "t", perFolder)
+	require.ErrorIs(t, err, errDown, "it looks into the first folder, too")
+}

@@ -1,12 +1,19 @@
 package lifecycle
 
 import (
+	"context"
+	"fmt"
+	"net/http"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 func TestWhoseWordEndsAMember(t *testing.T) {
@@ -106,4 +113,33 @@ func TestWhenTheAddressOfACallerCounts(t *testing.T) {
 	require.False(t, claim.isFromPeer())
 	claim.history = 0
 	require.True(t, claim.isFromPeer(), "without a history, a member cannot tell")
+}
+
+func TestWhoIsAWitnessAgainstAClaim(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const me, claimant, own, other = 1, 2, 7, 8
+		claim := removalClaim{inPlaceOf: claimant, history: own}
+		serve := func(id, lists cluster.ID, of history.ID) {
+			l, err := memnet.Listen("tcp", fmt.Sprint("127.0.0.1:", 10+len(claim.members)))
+			require.NoError(t, err)
+			presence := cluster.Presence{ID: id, Members: []cluster.Member{{ID: lists}},
+				Holds: history.Position{History: &history.History{ID: of}}}
+			server := &http.Server{Handler: peer.JoinHandler(
+				func(context.Context) (cluster.Presence, error) { return presence, nil }, nil)}
+			go func() { _ = server.Serve(l) }()
+			t.Cleanup(func() { _ = server.Close() })
+			claim.members = append(claim.members,
+				cluster.Member{ID: id, PeerURLs: []string{"http://" + l.Addr().String()}})
+		}
+		serve(me, me, own)
+		serve(claimant, me, own)
+		serve(3, me, own)
+		serve(4, 4, own)    // it has removed this member
+		serve(5, me, other) // it has gone on elsewhere
+		serve(0, me, own)   // its answer is not that of a member
+
+		others := peer.NewClient(nil, nil, time.Second).Via(memnet.DialContext)
+		defer others.Close()
+		require.Equal(t, []cluster.ID{me, 3}, claim.findWitnesses(t.Context(), others, me))
+	})
 }

@@ -122,6 +122,16 @@ func TestAClusterWithOtherMembersThanItsFirstOnesHasServed(t *testing.T) {
 	require.Equal(t, authFacts{}, authFactsOf(&v, state.id, false, false), "without a history")
 	v.History = &history.History{Kind: history.Founded}
 	require.True(t, authFactsOf(&v, state.id+1, false, false).used)
+
+	for _, id := range []uint64{2, 3} {
+		data, err := proto.Marshal(&raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode.Enum(),
+			NodeId: new(id)})
+		require.NoError(t, err)
+		require.NoError(t, state.Replay([]*raftpb.Entry{{Type: raftpb.EntryConfChange.Enum(),
+			Index: new(state.Applied() + 1), Term: new(uint64(1)), Data: data}}))
+	}
+	v.Cluster = state.View().Cluster
+	require.False(t, hasServed(&v, state.id), "an operator can force a member to go on alone")
 }
 
 func TestTheFileWithThePasswordForRootMustHaveOne(t *testing.T) {

@@ -97,3 +97,14 @@ func TestWhichCopyAHaltedMemberInstalls(t *testing.T) {
 		require.Equal(t, want, a.r.InstallCopy(v), name)
 	}
 }
+
+func TestDamageCountsAlsoForAMemberThatHasAnAlarm(t *testing.T) {
+	s, leader := newCluster(t, 3)
+	bad := s.followerOf(leader)
+	leader.propose("", wire.KindAlarm, integrity.Alarm(pb.AlarmRequest_ACTIVATE, bad.id))
+	s.settle()
+	bad.r.Damaged(io.ErrUnexpectedEOF)
+	leader.propose("", wire.KindAlarm, integrity.Alarm(pb.AlarmRequest_DEACTIVATE, bad.id))
+	s.run(10 * time.Second)
+	require.True(t, integrity.Alarmed(leader.machine.View(), bad.id))
+}
