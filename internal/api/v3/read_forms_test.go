@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/readforms"
@@ -63,6 +64,24 @@ func TestTheFirstPagePinsItsView(t *testing.T) {
 			require.Equal(t, fmt.Sprint(whole.Kvs[25:]), fmt.Sprint(second.Kvs))
 			require.EqualValues(t, 15, second.Count)
 			require.Equal(t, b.KV().Rev(), second.Header.Revision)
+		})
+	}
+}
+
+func TestTheChartsOfTheConsoleHaveEachRead(t *testing.T) {
+	for _, form := range readforms.All {
+		t.Run(form.Name, func(t *testing.T) {
+			charts := latency.NewSet()
+			s := newTestServer(t, newMember(t), func(cfg *Config) { cfg.Latencies = charts })
+			kv := kvClientOf(t, s)
+			_, err := form.Read(t.Context(), kv, &pb.RangeRequest{Key: []byte("a")})
+			require.NoError(t, err)
+			_, err = form.Read(t.Context(), kv, &pb.RangeRequest{Key: []byte("a"), Revision: 100})
+			require.Error(t, err)
+
+			reads, _ := charts.Reads.Take()
+			require.EqualValues(t, 2, reads)
+			require.EqualValues(t, 1, s.interceptor.cfg.Metrics.Failed())
 		})
 	}
 }
