@@ -40,8 +40,9 @@ type Member struct {
 const firstAddr = "127.0.0.1:2379"
 
 // Start starts a cluster of n members in a new temporary folder and does not wait until it serves.
-// The caller has to stop the cluster, also after an error.
-func Start(program string, n int, flags ...string) (*Cluster, error) {
+// With usualPort, the first member prefers firstAddr. The caller has to stop the cluster, also
+// after an error.
+func Start(program string, n int, usualPort bool, flags ...string) (*Cluster, error) {
 	dir, err := os.MkdirTemp("", "cairn-cluster-")
 	c := &Cluster{Dir: dir}
 	if err != nil {
@@ -51,7 +52,7 @@ func Start(program string, n int, flags ...string) (*Cluster, error) {
 	for i := range n {
 		m := &Member{Name: fmt.Sprintf("m%d", i+1)}
 		m.Log = filepath.Join(dir, m.Name+".log")
-		if m.Client, err = clientAddr(i == 0); err != nil {
+		if m.Client, err = clientAddr(usualPort && i == 0); err != nil {
 			return c, err
 		}
 		if m.peer, err = ports.Addr(); err != nil {

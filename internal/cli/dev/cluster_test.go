@@ -72,10 +72,11 @@ func TestKillLeader(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "No write was lost.")
 	for args, want := range map[string]string{
-		"--members 2 --kill-leader": "at least 3 members",
-		"--members 0":               "must be 1 to 9",
-		"--enable-v2=false":         "unknown flag",
-		"members":                   "Flags of the members follow --",
+		"--members 2 --kill-leader":       "at least 3 members",
+		"--kill-leader --print-endpoints": "none of the others can be",
+		"--members 0":                     "must be 1 to 9",
+		"--enable-v2=false":               "unknown flag",
+		"members":                         "Flags of the members follow --",
 	} {
 		out, err := exec.Command(process.Binary, append([]string{"dev"},
 			strings.Fields(args)...)...).CombinedOutput()

@@ -21,6 +21,7 @@ const readyWithin = time.Minute
 type options struct {
 	members    int
 	killLeader bool
+	forScript  bool
 	self       string // what a person types to run cairn
 }
 
@@ -36,7 +37,10 @@ their data.
   cairn dev
   cairn dev --members 1
   cairn dev --kill-leader          see how the others go on
-  cairn dev -- --enable-v2=false   with flags for the members`,
+  cairn dev -- --enable-v2=false   with flags for the members
+
+A script or a test starts "cairn dev --members 1 --print-endpoints", reads one line with the
+endpoint, and sends SIGTERM at its end.`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 && c.ArgsLenAtDash() != 0 {
 				return fmt.Errorf("unknown argument %q. Flags of the members follow --", args[0])
@@ -47,17 +51,20 @@ their data.
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM,
 				syscall.SIGHUP)
 			defer stop()
-			return o.run(ctx, args, c.OutOrStdout())
+			return o.run(ctx, args, c.OutOrStdout(), c.ErrOrStderr())
 		},
 	}
 	f := c.Flags()
 	f.IntVar(&o.members, "members", 3, "`number` of members, 1 to 9")
 	f.BoolVar(&o.killLeader, "kill-leader", false,
 		"kill the leader while clients write, show what they notice, and end")
+	f.BoolVar(&o.forScript, "print-endpoints", false,
+		"use free ports, and print only the endpoints, in one line, when the cluster serves")
+	c.MarkFlagsMutuallyExclusive("kill-leader", "print-endpoints")
 	return c
 }
 
-func (o *options) run(ctx context.Context, flags []string, out io.Writer) (err error) {
+func (o *options) run(ctx context.Context, flags []string, out, errOut io.Writer) (err error) {
 	if o.members < 1 || o.members > 9 {
 		return fmt.Errorf("--members must be 1 to 9, not %d", o.members)
 	}
@@ -71,7 +78,8 @@ func (o *options) run(ctx context.Context, flags []string, out io.Writer) (err e
 	if o.killLeader {
 		return Failover(ctx, program, o.members, out, flags...)
 	}
-	c, err := Start(program, o.members, flags...)
+	// A test must not take the usual port: a real server may want it, and so may a second test.
+	c, err := Start(program, o.members, !o.forScript, flags...)
 	defer func() {
 		if e := c.Stop(); err == nil {
 			err = e
@@ -88,7 +96,14 @@ func (o *options) run(ctx context.Context, flags []string, out io.Writer) (err e
 		}
 		return err
 	}
-	o.greet(soon, c, out)
+	if o.forScript {
+		if _, err := fmt.Fprintln(out, strings.Join(c.Endpoints(), ",")); err != nil {
+			return err
+		}
+		out = errOut // the script reads no more, and may have closed its end of the pipe
+	} else {
+		o.greet(soon, c, out)
+	}
 	ended := c.Ended()
 	for running := len(c.Members); running > 0; running-- {
 		select {

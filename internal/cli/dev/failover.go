@@ -29,7 +29,7 @@ func Failover(ctx context.Context, program string, n int, out io.Writer, flags .
 	err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	c, err := Start(program, n, append([]string{"--log-level", "error"}, flags...)...)
+	c, err := Start(program, n, true, append([]string{"--log-level", "error"}, flags...)...)
 	defer func() {
 		if e := c.Stop(); err == nil {
 			err = e
