@@ -3,6 +3,8 @@ package cairntest
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -12,147 +14,133 @@ import (
 	"github.com/cairn-kv/cairn/client"
 )
 
-// clock counts the time of leases. It sees what the clients of the test do with them. A lease whose
-// time is over in a jump is revoked, which is the same for all other clients: the leader of a
-// cluster does it, too.
+// clock counts the time of leases. A lease whose time is over in a jump is revoked, which is the
+// same for all clients: the leader of a cluster does it, too.
+//
+// The clock sees the calls of the clients that Client returns (ownclients.go). Of all other clients
+// it sees the keep-alive streams (streams.go), and asks them before a jump (rollcall.go).
 type clock struct {
 	t     testing.TB
 	admin func() *client.Client
 
-	mu     sync.Mutex
-	ahead  time.Duration // sum of all jumps
-	leases map[client.LeaseID]*lease
+	mu      sync.Mutex
+	ahead   time.Duration // sum of all jumps
+	leases  map[client.LeaseID]*lease
+	streams map[*stream]bool // the open ones
 }
 
 // lease is what the clock knows of a lease. clock.mu guards it.
 type lease struct {
-	ttl     time.Duration
 	renewed time.Duration // clock.ahead at the time of the last renewal
-	keepers []context.Context
+
+	own     bool              // a client from Client has granted it
+	keepers []context.Context // of the KeepAlive calls of such clients
+
+	renewals  int  // by other clients
+	displaced bool // a member has stopped, so its client may come back with a new stream
 }
 
-// watch makes the clock see the leases of a client.
-func (k *clock) watch(c *client.Client) *client.Client {
-	c.Lease = &leases{Lease: c.Lease, clock: k, alive: c.Ctx()}
-	return c
+func newClock(t testing.TB, admin func() *client.Client) *clock {
+	return &clock{t: t, admin: admin, leases: map[client.LeaseID]*lease{}, streams: map[*stream]bool{}}
 }
 
-// renewed notes that a lease has its full TTL.
-func (k *clock) renewed(id client.LeaseID, ttlSeconds int64, keeper context.Context) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	l := k.leases[id]
-	if l == nil {
-		l = &lease{}
-		k.leases[id] = l
+// lease needs k.mu. Each jump notes all leases, so an unknown one was granted after the last jump.
+func (k *clock) lease(id client.LeaseID) *lease {
+	if k.leases[id] == nil {
+		k.leases[id] = &lease{renewed: k.ahead}
 	}
-	if ttlSeconds > 0 {
-		l.ttl = time.Duration(ttlSeconds) * time.Second
-	}
-	l.renewed = k.ahead
-	if keeper != nil {
-		l.keepers = append(l.keepers, keeper)
-	}
+	return k.leases[id]
 }
 
+// kept reports whether a client from Client keeps the lease alive.
 func (l *lease) kept() bool {
-	for _, ctx := range l.keepers {
-		if ctx.Err() == nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(l.keepers, func(ctx context.Context) bool { return ctx.Err() == nil })
 }
 
-func (k *clock) advance(d time.Duration) {
-	k.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), startWithin)
-	defer cancel()
-	admin := k.admin()
-	defer admin.Close()
-	all, err := admin.Leases(ctx)
-	if err != nil {
-		k.t.Fatalf("cairntest: %v", err)
-	}
+// Skipped returns how much of its TTL a lease has lost in jumps.
+func (k *clock) Skipped(id int64) time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.ahead += d
-	for _, status := range all.Leases {
-		resp, err := admin.TimeToLive(ctx, status.ID)
-		if err != nil {
-			k.t.Fatalf("cairntest: %v", err)
-		}
-		l := k.leases[status.ID]
-		if l == nil { // another client has granted it
-			l = &lease{renewed: k.ahead - d}
-			k.leases[status.ID] = l
-		}
-		l.ttl = time.Duration(resp.GrantedTTL) * time.Second
-		if l.kept() {
-			l.renewed = k.ahead
-		}
-		if resp.TTL >= 0 && k.ahead-l.renewed < l.ttl {
-			continue
-		}
-		delete(k.leases, status.ID)
-		if _, err := admin.Revoke(ctx, status.ID); err != nil &&
-			!errors.Is(err, rpctypes.ErrLeaseNotFound) {
-			k.t.Fatalf("cairntest: %v", err)
-		}
-	}
-}
-
-// left returns how much of its TTL a lease has lost in jumps.
-func (k *clock) lost(id client.LeaseID) time.Duration {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	l := k.leases[id]
+	l := k.leases[client.LeaseID(id)]
 	if l == nil || l.kept() {
 		return 0
 	}
 	return k.ahead - l.renewed
 }
 
-// leases passes the calls of a client on and tells the clock of them.
-type leases struct {
-	client.Lease
-	clock *clock
-	alive context.Context // ends with the client
-}
-
-func (l *leases) Grant(ctx context.Context, ttl int64) (*client.LeaseGrantResponse, error) {
-	resp, err := l.Lease.Grant(ctx, ttl)
-	if err == nil {
-		l.clock.renewed(resp.ID, resp.TTL, nil)
+func (k *clock) advance(d time.Duration) {
+	k.t.Helper()
+	if err := k.jump(d); err != nil {
+		k.t.Fatalf("cairntest: %v", err)
 	}
-	return resp, err
 }
 
-func (l *leases) TimeToLive(
-	ctx context.Context, id client.LeaseID, opts ...client.LeaseOption,
-) (*client.LeaseTimeToLiveResponse, error) {
-	resp, err := l.Lease.TimeToLive(ctx, id, opts...)
-	if err == nil && resp.TTL > 0 {
-		resp.TTL = max(0, resp.TTL-int64(l.clock.lost(id)/time.Second))
+func (k *clock) jump(d time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), startWithin)
+	defer cancel()
+	admin := k.admin()
+	defer admin.Close()
+	ttls, err := k.grantedTTLs(ctx, admin)
+	if err != nil {
+		return err
 	}
-	return resp, err
-}
-
-func (l *leases) KeepAlive(
-	ctx context.Context, id client.LeaseID,
-) (<-chan *client.LeaseKeepAliveResponse, error) {
-	keeper, cancel := context.WithCancel(ctx)
-	context.AfterFunc(l.alive, cancel)
-	l.clock.renewed(id, 0, keeper)
-	return l.Lease.KeepAlive(keeper, id)
-}
-
-func (l *leases) KeepAliveOnce(
-	ctx context.Context, id client.LeaseID,
-) (*client.LeaseKeepAliveResponse, error) {
-	resp, err := l.Lease.KeepAliveOnce(ctx, id)
-	if err == nil {
-		l.clock.renewed(id, resp.TTL, nil)
+	for _, id := range k.move(d, ttls, k.rollCall(d, ttls)) {
+		if _, err := admin.Revoke(ctx, id); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+			return err
+		}
 	}
-	return resp, err
+	return nil
+}
+
+// grantedTTLs returns the TTL of each lease, which is 0 if its real time is over. It forgets the
+// leases that have ended.
+func (k *clock) grantedTTLs(
+	ctx context.Context, admin *client.Client,
+) (map[client.LeaseID]time.Duration, error) {
+	k.mu.Lock()
+	ended := maps.Clone(k.leases) // before the list, which lacks the leases that come meanwhile
+	k.mu.Unlock()
+	all, err := admin.Leases(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ttls := map[client.LeaseID]time.Duration{}
+	for _, status := range all.Leases {
+		resp, err := admin.TimeToLive(ctx, status.ID)
+		if err != nil {
+			return nil, err
+		}
+		delete(ended, status.ID)
+		ttls[status.ID] = 0
+		if resp.TTL >= 0 {
+			ttls[status.ID] = time.Duration(resp.GrantedTTL) * time.Second
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for id := range ended {
+		delete(k.leases, id)
+	}
+	return ttls, nil
+}
+
+// move lets d pass, and returns the leases whose time is over.
+func (k *clock) move(
+	d time.Duration, ttls map[client.LeaseID]time.Duration, keptByOthers map[client.LeaseID]bool,
+) (over []client.LeaseID) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now := k.ahead + d
+	for id, ttl := range ttls {
+		l := k.lease(id)
+		if l.kept() || keptByOthers[id] {
+			l.renewed = now
+		}
+		if now-l.renewed >= ttl {
+			delete(k.leases, id)
+			over = append(over, id)
+		}
+	}
+	k.ahead = now
+	return over
 }

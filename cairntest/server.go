@@ -22,9 +22,12 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	settings "github.com/cairn-kv/cairn/internal/config"
 )
 
 const (
@@ -72,10 +75,11 @@ func NewCluster(t testing.TB, n int) *Cluster {
 		first = append(first, s.cfg.Name+"="+s.cfg.ListenPeerURLs[0].String())
 		c.Members = append(c.Members, s)
 	}
-	c.clock = &clock{t: t, leases: map[client.LeaseID]*lease{}, admin: c.dial}
+	c.clock = newClock(t, c.dial)
 	t.Cleanup(c.stop)
 	for _, s := range c.Members {
 		s.clock = c.clock
+		(*settings.Config)(&s.cfg).SetEnv(settings.Env{LeaseClock: c.clock})
 		s.cfg.InitialCluster = strings.Join(first, ",")
 	}
 	started := make(chan error, n)
@@ -135,6 +139,7 @@ func (s *Server) Stop() {
 	if s.member == nil {
 		return
 	}
+	s.clock.memberStops()
 	err := s.member.Stop()
 	s.member = nil
 	if err != nil {
@@ -180,7 +185,8 @@ func (c *Cluster) dial() *client.Client {
 
 func dial(t testing.TB, endpoints ...string) *client.Client {
 	t.Helper()
-	c, err := client.New(client.Config{Endpoints: endpoints, Log: slog.New(slog.DiscardHandler)})
+	c, err := client.New(client.Config{Endpoints: endpoints, Log: slog.New(slog.DiscardHandler),
+		DialOptions: []grpc.DialOption{grpc.WithChainStreamInterceptor(markOwnStream)}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,6 +197,9 @@ func dial(t testing.TB, endpoints ...string) *client.Client {
 // Advance lets time pass for leases. When it returns, the leases are gone whose time is over, and
 // their keys are deleted. Leases that a running client keeps alive stay: it would have renewed
 // them. All other clocks continue as they are.
+//
+// That holds also for clients that connect to Endpoint. Advance needs up to four seconds to find
+// out which leases they keep alive. Meanwhile, their KeepAlive channels get one TTL of 3 s.
 func (c *Cluster) Advance(d time.Duration) { c.t.Helper(); c.clock.advance(d) }
 
 // Leader returns the member that leads. It waits until there is one.

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/api/leaseclock"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
@@ -35,6 +36,8 @@ type Env struct {
 	Misread func(command []byte) []byte
 	// Clock is the wall clock of the archive and of the local history.
 	Clock func() time.Time
+	// LeaseClock lets time pass for leases in the tests of users. It may be nil.
+	LeaseClock leaseclock.Clock
 }
 
 // Env returns what SetEnv has set.

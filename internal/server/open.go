@@ -330,6 +330,7 @@ func (s *Server) newRPC() *v3.Server {
 		Latencies:        s.latencies,
 		Owners:           s.owners,
 		Advertised:       s.advertised,
+		LeaseClock:       cfg.Env().LeaseClock,
 		ClientCertAuth:   cfg.ClientTLS.ClientCertAuth,
 		Tracer:           s.tracer.Handler(),
 		Audit:            s.audit,

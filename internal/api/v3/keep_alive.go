@@ -36,6 +36,7 @@ type keepAlives struct {
 	ctx     context.Context
 	from    access.Caller
 	movable *movableStream
+	clocked *clockedStream // nil without the clock of a test
 	request raw
 	wake    chan struct{} // gets a token when a round may be due
 	room    chan struct{} // gets a token when the queue is no longer full
@@ -52,6 +53,9 @@ func (s *leaseServer) keepAlive(st grpc.ServerStream) error {
 	access.CallOf(ctx).KeepLogin()
 	k := &keepAlives{leaseServer: s, st: st, ctx: ctx, from: s.access.CallerOf(ctx),
 		movable: movableIn(ctx), wake: make(chan struct{}, 1), room: make(chan struct{}, 1)}
+	if clock := s.cfg.LeaseClock; clock != nil {
+		defer k.attachClock(clock).end()
+	}
 	for received := rpc.EachRequest(st, k.receive); ; {
 		select {
 		case <-k.wake:
@@ -234,6 +238,14 @@ func (k *keepAlives) respond(h wire.Header, id, ttlSeconds int64) error {
 		k.cfg.Owners.Note(id, k.from)
 	}
 	k.movable.renewed(ttlSeconds)
+	if ttlSeconds > 0 && k.clocked != nil {
+		k.clocked.observer.Renewed(id)
+		defer k.clocked.observer.Responded(id)
+	}
+	return k.send(h, id, ttlSeconds)
+}
+
+func (k *keepAlives) send(h wire.Header, id, ttlSeconds int64) error {
 	b := wire.NewBuilder(64)
 	appendHeader(b, h)
 	b.Uint(2, uint64(id))

@@ -85,6 +85,9 @@ func (s *leaseServer) LeaseTimeToLive(
 	if err != nil {
 		return nil, err
 	}
+	if clock := s.cfg.LeaseClock; clock != nil && r.TTL > 0 {
+		r.TTL = max(0, r.TTL-int64(clock.Skipped(q.ID)/time.Second))
+	}
 	return r, nil
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/advertise"
 	"github.com/cairn-kv/cairn/internal/api/fair"
+	"github.com/cairn-kv/cairn/internal/api/leaseclock"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
@@ -49,11 +50,12 @@ type Config struct {
 	SlowRequest time.Duration
 
 	Users          *access.Users
-	Samples        *access.Samples // nil keeps none
-	Latencies      latency.Set     // of reads and writes
-	Owners         *access.Owners  // of leases; nil keeps none
-	Advertised     *advertise.URLs // nil gives all callers the stored URLs
-	ClientCertAuth bool            // a verified certificate names a user
+	Samples        *access.Samples  // nil keeps none
+	Latencies      latency.Set      // of reads and writes
+	Owners         *access.Owners   // of leases; nil keeps none
+	LeaseClock     leaseclock.Clock // nil outside of the tests of users
+	Advertised     *advertise.URLs  // nil gives all callers the stored URLs
+	ClientCertAuth bool             // a verified certificate names a user
 
 	Connections Connections
 
