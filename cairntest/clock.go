@@ -41,7 +41,8 @@ type lease struct {
 }
 
 func newClock(t testing.TB, admin func() *client.Client) *clock {
-	return &clock{t: t, admin: admin, leases: map[client.LeaseID]*lease{}, streams: map[*stream]bool{}}
+	return &clock{t: t, admin: admin, leases: map[client.LeaseID]*lease{},
+		streams: map[*stream]bool{}}
 }
 
 // lease needs k.mu. Each jump notes all leases, so an unknown one was granted after the last jump.

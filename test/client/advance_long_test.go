@@ -159,7 +159,7 @@ func TestAdvanceSeesSingleRenewals(t *testing.T) {
 	require.Empty(t, leasesOf(t, c))
 }
 
-// The libraries of other languages read one response after each request, on a stream for each lease.
+// Libraries of other languages have a stream for each lease, and read one response for a request.
 func TestAdvanceSendsNothingToOtherLibraries(t *testing.T) {
 	t.Parallel()
 	s := cairntest.New(t)
