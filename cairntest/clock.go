@@ -55,7 +55,8 @@ func (k *clock) lease(id client.LeaseID) *lease {
 
 // kept reports whether a client from Client keeps the lease alive.
 func (l *lease) kept() bool {
-	return slices.ContainsFunc(l.keepers, func(ctx context.Context) bool { return ctx.Err() == nil })
+	runs := func(ctx context.Context) bool { return ctx.Err() == nil }
+	return slices.ContainsFunc(l.keepers, runs)
 }
 
 // Skipped returns how much of its TTL a lease has lost in jumps.
@@ -86,7 +87,8 @@ func (k *clock) jump(d time.Duration) error {
 		return err
 	}
 	for _, id := range k.move(d, ttls, k.rollCall(d, ttls)) {
-		if _, err := admin.Revoke(ctx, id); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		_, err := admin.Revoke(ctx, id)
+		if err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 			return err
 		}
 	}

@@ -17,7 +17,8 @@ func markOwnStream(
 	ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string,
 	open grpc.Streamer, opts ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
-	return open(metadata.AppendToOutgoingContext(ctx, ownStream, "true"), desc, conn, method, opts...)
+	ctx = metadata.AppendToOutgoingContext(ctx, ownStream, "true")
+	return open(ctx, desc, conn, method, opts...)
 }
 
 // watch makes the clock see the leases of a client.

@@ -17,8 +17,8 @@ const (
 	firstRenewalWithin = time.Second
 	// reconnectWithin is the time for a client to open a new stream after a member has stopped.
 	reconnectWithin = 3 * time.Second
-	// The roll call counts its pauses, and not the real time. If the whole process stands still, the
-	// clients then get their turn before the wait ends.
+	// The roll call counts its pauses, and not the real time. If the whole process stands still,
+	// the clients then get their turn before the wait ends.
 	rollCallPause = 10 * time.Millisecond
 )
 
@@ -76,8 +76,9 @@ func (k *clock) rollCall(
 				q.asked[s] = waited
 				s.announce(int64(q.id), int64(q.ttl/time.Second))
 			}
-			var known bool
-			if kept[q.id], known = k.decide(q, waited); !known {
+			isKept, known := k.decide(q, waited)
+			kept[q.id] = isKept
+			if !known {
 				undecided = append(undecided, q)
 			}
 		}

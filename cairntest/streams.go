@@ -28,7 +28,8 @@ func (k *clock) Open(ctx context.Context, announce func(int64, int64)) leasecloc
 	if len(headers.Get(ownStream)) > 0 {
 		return ignoredStream{}
 	}
-	s := &stream{clock: k, opened: time.Now(), announce: announce, leases: map[client.LeaseID]bool{},
+	s := &stream{clock: k, opened: time.Now(), announce: announce,
+		leases:  map[client.LeaseID]bool{},
 		askable: len(headers.Get(rpctypes.MetadataClientAPIVersionKey)) > 0}
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -75,7 +75,8 @@ func TestAdvanceKeepsJustTheLeasesThatAClientKeepsAlive(t *testing.T) {
 			t.Parallel()
 			s := cairntest.New(t)
 			admin, holder := etcdClientOf(t, s.Endpoint()), connect(t, s.Endpoint())
-			kept, givenUp, late := grantAnHour(t, admin), grantAnHour(t, admin), grantAnHour(t, admin)
+			kept, givenUp := grantAnHour(t, admin), grantAnHour(t, admin)
+			late := grantAnHour(t, admin)
 			grantAnHour(t, admin) // nobody renews it
 			ctx, giveUp := context.WithCancel(t.Context())
 			defer giveUp()
@@ -84,7 +85,8 @@ func TestAdvanceKeepsJustTheLeasesThatAClientKeepsAlive(t *testing.T) {
 			s.Advance(40 * time.Minute)
 			require.Len(t, leasesOf(t, admin), 4)
 
-			require.NoError(t, holder.keepAlive(t.Context(), late)) // the server has not heard of it
+			// etcd's client sends the first renewal of this lease up to 500 ms later.
+			require.NoError(t, holder.keepAlive(t.Context(), late))
 			s.Advance(40 * time.Minute)
 			require.ElementsMatch(t, []int64{kept, givenUp, late}, leasesOf(t, admin))
 

@@ -25,7 +25,8 @@ func (k *keepAlives) attachClock(clock leaseclock.Clock) *clockedStream {
 	k.clocked = s
 	s.observer = clock.Open(k.ctx, func(lease, ttlSeconds int64) {
 		v := k.View()
-		_ = k.send(k.header(v.KV.Rev(), v.Term), lease, ttlSeconds) // the handler sees a broken stream
+		// The handler sees a broken stream by itself.
+		_ = k.send(k.header(v.KV.Rev(), v.Term), lease, ttlSeconds)
 	})
 	return s
 }
