@@ -103,6 +103,15 @@ func NewCluster(t testutil.TB, cfg *ClusterConfig) *Cluster {
 	for _, m := range c.Members {
 		m.WaitOK(t)
 	}
+	// A member syncs its commit index only with a later entry. Without one, it could forget at a
+	// kill that it has started, which a member of etcd's framework never does. The entry deletes
+	// nothing, so the revision stays.
+	for _, m := range c.Members {
+		await(t, func(ctx context.Context) error {
+			_, err := m.client.Delete(ctx, "nothing")
+			return err
+		})
+	}
 	return c
 }
 
