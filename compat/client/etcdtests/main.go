@@ -27,7 +27,7 @@ var (
 	selected   = flag.String("run", "", "run only the tests whose PACKAGE/NAME matches this `regexp`")
 	server     = flag.String("server", "", "`path` of the server. The default is this cairn")
 	etcdClient = flag.Bool("etcd-client", false, "keep etcd's client in the tests")
-	parallel   = flag.Int("parallel", 4, "`number` of tests that run at once. Most of them wait")
+	parallel   = flag.Int("parallel", 8, "`number` of tests that run at once. Most of them wait")
 	verbose    = flag.Bool("v", false, "print the output of all tests")
 )
 
