@@ -236,22 +236,7 @@ func (a *app) leaseKeepAlive() *cobra.Command {
 				}
 				return out.print(keepAliveView(resp))
 			}
-			renewals, err := c.KeepAlive(cmd.Context(), id)
-			if err != nil {
-				return withCode(exitBadConnection, err)
-			}
-			for resp := range renewals {
-				if err := out.print(keepAliveView(resp)); err != nil {
-					return err
-				}
-			}
-			a.warnUnconnected(c)
-			if out.format == simple {
-				return out.print(view{simple: func(t *text) {
-					t.line("lease %016x expired or revoked.", int64(id))
-				}})
-			}
-			return nil
+			return a.keepAlive(cmd.Context(), c, out, id)
 		},
 	}
 	cmd.Flags().BoolVar(&once, "once", false, "Renews the lease once and exits")
