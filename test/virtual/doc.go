@@ -24,6 +24,9 @@
 //	go test ./test/virtual -run Seeds -virtual.seed 7 -virtual.seeds 1 -virtual.log -v
 //	go test ./test/virtual -run Seeds -virtual.seed 1000 -virtual.for 5m
 //
+// TestRecipesKeepTheirGuarantees crosses each call of the Go client that waits or holds something
+// with each mishap. A new call of that kind is a row of recipeCalls (recipes_test.go).
+//
 // TestLives lets clusters grow old, and checks that nothing grows with their age. Each seed draws
 // features and a pace: quiet, bursty or busy. Package census judges the counts.
 //

@@ -18,6 +18,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/lock"
+	"github.com/cairn-kv/cairn/client/queue"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -31,6 +32,7 @@ type habit struct {
 var habits = []habit{
 	{"heartbeats", 10 * time.Second, putHeartbeat},
 	{"a queue", time.Minute, useQueue},
+	{"tasks with two attempts", 5 * time.Minute, attemptTaskTwice},
 	{"jobs with etcd's client", 20 * time.Second, runEtcdJob},
 	{"jobs with cairn's client", 2 * time.Minute, runCairnJob},
 	{"services of v2", time.Minute, registerInV2},
@@ -60,6 +62,27 @@ func useQueue(ctx context.Context, l *life, n int) error {
 	_, err := l.etcd.Txn(ctx).Then(clientv3.OpDelete("queue/", clientv3.WithRange(key)),
 		clientv3.OpPut(key, strings.Repeat("x", 500))).Commit()
 	return err
+}
+
+// attemptTaskTwice adds a task whose first worker leaves it. The second worker ends it, and each
+// task that a failed run has left.
+func attemptTaskTwice(ctx context.Context, l *life, n int) error {
+	q, value := queue.Queue{Client: l.cairn, Name: "tasks"}, fmt.Sprint(n)
+	if err := q.Add(ctx, value); err != nil {
+		return err
+	}
+	for range q.Tasks(ctx) {
+		break
+	}
+	for task, err := range q.Tasks(ctx) {
+		if err == nil {
+			err = task.Done(ctx)
+		}
+		if err != nil || task.Value == value {
+			return err
+		}
+	}
+	return nil
 }
 
 // runEtcdJob connects, renews a lease, works under a lock and ends. Each second job leaves its
