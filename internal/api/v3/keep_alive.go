@@ -40,6 +40,8 @@ type keepAlives struct {
 	request raw
 	wake    chan struct{} // gets a token when a round may be due
 	room    chan struct{} // gets a token when the queue is no longer full
+	hurry   chan struct{} // gets a token when a request has to wait for an earlier one
+	past    pastRenewals  // only renewQueued uses it
 
 	mu    sync.Mutex
 	queue []int64 // the leases of the requests that have no response yet
@@ -52,7 +54,8 @@ func (s *leaseServer) keepAlive(st grpc.ServerStream) error {
 	ctx := st.Context()
 	access.CallOf(ctx).KeepLogin()
 	k := &keepAlives{leaseServer: s, st: st, ctx: ctx, from: s.access.CallerOf(ctx),
-		movable: movableIn(ctx), wake: make(chan struct{}, 1), room: make(chan struct{}, 1)}
+		movable: movableIn(ctx), wake: make(chan struct{}, 1), room: make(chan struct{}, 1),
+		hurry: make(chan struct{}, 1), past: pastRenewals{}}
 	if clock := s.cfg.LeaseClock; clock != nil {
 		defer k.attachClock(clock).end()
 	}
@@ -125,7 +128,28 @@ func (k *keepAlives) push(id int64) (full bool) {
 		default:
 		}
 	}
+	if len(k.queue) == 2 {
+		select {
+		case k.hurry <- struct{}{}:
+		default:
+		}
+	}
 	return len(k.queue) == maxKeepAlives
+}
+
+// patienceOf returns how long the round of these leases may take for the sake of other streams.
+// Only the sole request of a stream waits, because the responses keep their order.
+func (k *keepAlives) patienceOf(ids []int64) time.Duration {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.queue) > 1 {
+		return 0
+	}
+	select {
+	case <-k.hurry: // it is about requests that have their responses
+	default:
+	}
+	return k.past.patience(ids[0])
 }
 
 // take returns the leases of the next round, or none if no round is due.
@@ -158,15 +182,21 @@ type renewalRound struct {
 	ids    []int64
 	ttls   []int64
 	err    error
+	began  time.Time
 	ended  time.Time
 	done   chan struct{}
 }
 
 func (k *keepAlives) ask(before wire.Header, ids []int64) *renewalRound {
-	r := &renewalRound{before: before, ids: ids, done: make(chan struct{})}
+	r := &renewalRound{before: before, ids: ids, began: time.Now(), done: make(chan struct{})}
+	patience := k.patienceOf(ids)
 	go func() {
 		defer close(r.done)
-		r.ttls, r.err = k.Renew(k.ctx, ids) // it waits no longer than a request may
+		if patience > 0 {
+			r.ttls, r.err = k.pacer.renew(k.ctx, k.Leases, ids[0], patience, k.hurry)
+		} else {
+			r.ttls, r.err = k.Renew(k.ctx, ids) // it waits no longer than a request may
+		}
 		r.ended = time.Now()
 	}()
 	return r
@@ -212,6 +242,9 @@ func (k *keepAlives) renewQueued() error {
 		}
 		if err != nil {
 			return err
+		}
+		if len(r.ids) == 1 {
+			k.past.note(r.ids[0], r.began, r.ttls[0])
 		}
 		ending := n < len(r.ids)
 		for ; ending && len(rounds) > 0; rounds = rounds[1:] {

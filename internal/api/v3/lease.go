@@ -20,6 +20,7 @@ type leaseServer struct {
 	pb.UnimplementedLeaseServer
 	*service
 	Leases
+	pacer renewalPacer
 }
 
 func (s *leaseServer) LeaseGrant(

@@ -1,0 +1,232 @@
+package v3
+
+import (
+	"context"
+	"io"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+func TestRenewalPatience(t *testing.T) {
+	const ms, s = time.Millisecond, time.Second
+	for name, c := range map[string]struct{ ttl, age, want time.Duration }{
+		"etcd's client":               {10 * s, 3500 * ms, 10 * s / 64},
+		"a long lease":                {60 * s, 20 * s, maxPatience},
+		"the shortest lease":          {2 * s, s, 0},
+		"one renewal after the other": {10 * s, s, 0},
+		"near the half":               {10 * s, 4900 * ms, 0},
+		"at the last moment":          {10 * s, 9990 * ms, 0},
+		"a lease that is gone":        {0, 3 * s, 0},
+	} {
+		assert.Equal(t, c.want, renewalPatience(c.ttl, c.age), name)
+	}
+}
+
+func TestAStreamRemembersFewLeases(t *testing.T) {
+	past := pastRenewals{}
+	for id := range int64(1000) {
+		past.note(id, time.Now(), 10)
+		require.LessOrEqual(t, len(past), maxRemembered)
+	}
+}
+
+// registry is a member whose rounds take a fixed time. A lease has a TTL of 10 s, unless its ID is
+// negative: then it does not exist.
+type registry struct {
+	*member
+	t         *testing.T
+	server    *leaseServer
+	roundTime time.Duration
+	rounds    atomic.Int64
+	failure   atomic.Pointer[error]
+}
+
+func (r *registry) RenewAtOnce(int64) (int64, bool) { return 0, false }
+
+func (r *registry) Renew(_ context.Context, ids []int64) (ttls []int64, _ error) {
+	r.rounds.Add(1)
+	assert.LessOrEqual(r.t, len(ids), wire.MaxRenewals)
+	time.Sleep(r.roundTime)
+	if err := r.failure.Load(); err != nil {
+		return nil, *err
+	}
+	for _, id := range ids {
+		ttls = append(ttls, min(10, max(0, 10*id)))
+	}
+	return ttls, nil
+}
+
+func withRegistry(t *testing.T, roundTime time.Duration, f func(t *testing.T, r *registry)) {
+	m := newMember(t)
+	s := newTestServer(t, m, nil).interceptor.service
+	synctest.Test(t, func(t *testing.T) {
+		r := &registry{member: m, t: t, roundTime: roundTime}
+		r.server = &leaseServer{Leases: r, service: &service{Member: r, access: s.access}}
+		f(t, r)
+	})
+}
+
+// instance is the keep-alive stream of one client.
+type instance struct {
+	grpc.ServerStream
+	ctx       context.Context
+	leave     func()
+	requests  chan int64
+	responses chan *pb.LeaseKeepAliveResponse
+	ended     chan error
+}
+
+func (r *registry) connect() *instance {
+	i := &instance{requests: make(chan int64), ended: make(chan error, 1),
+		responses: make(chan *pb.LeaseKeepAliveResponse, 2)}
+	i.ctx, i.leave = context.WithCancel(r.t.Context())
+	go func() { i.ended <- r.server.keepAlive(i) }()
+	return i
+}
+
+func (i *instance) Context() context.Context { return i.ctx }
+
+func (i *instance) RecvMsg(m any) (err error) {
+	select {
+	case id := <-i.requests:
+		m.(*raw).b, err = proto.Marshal(&pb.LeaseKeepAliveRequest{ID: id})
+		return err
+	case <-i.ctx.Done():
+		return io.EOF
+	}
+}
+
+func (i *instance) SendMsg(m any) error {
+	response := new(pb.LeaseKeepAliveResponse)
+	err := proto.Unmarshal(m.(*wire.Frame).AppendTo(nil), response)
+	i.responses <- response
+	return err
+}
+
+// renew returns how long the response has taken.
+func (i *instance) renew(t *testing.T, id int64) time.Duration {
+	began := time.Now()
+	i.requests <- id
+	response := <-i.responses
+	assert.Equal(t, id, response.ID)
+	assert.Equal(t, id > 0, response.TTL == 10)
+	return time.Since(began)
+}
+
+const renewalPeriod = 3500 * time.Millisecond
+
+// run lets n instances renew for some periods, and returns the longest time of a renewal.
+func (r *registry) run(n, periods int, beside func()) time.Duration {
+	var longest atomic.Int64
+	var running sync.WaitGroup
+	for id := range n {
+		running.Go(func() {
+			time.Sleep(renewalPeriod * time.Duration(id) / time.Duration(n))
+			i := r.connect()
+			for range periods {
+				took := i.renew(r.t, int64(1+id))
+				for old := longest.Load(); int64(took) > old; old = longest.Load() {
+					longest.CompareAndSwap(old, int64(took))
+				}
+				time.Sleep(renewalPeriod - took)
+			}
+		})
+	}
+	time.Sleep(renewalPeriod * 3 / 2) // each instance has made its first renewal
+	beside()
+	running.Wait()
+	return time.Duration(longest.Load())
+}
+
+func TestPeriodicRenewalsShareRounds(t *testing.T) {
+	const instances, patience = 200, 10 * time.Second / patiencePart
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+		longest := r.run(instances, 2, func() {})
+		shared := r.rounds.Load() - instances // the first renewal of each has its own round
+		assert.LessOrEqual(t, shared, int64(renewalPeriod/patience+2))
+		assert.LessOrEqual(t, longest, patience)
+	})
+}
+
+func TestAFullRoundTakesNoMoreLeases(t *testing.T) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+		pacer := renewalPacer{lastBegin: time.Now()}
+		var last *sharedRound
+		for id := range int64(wire.MaxRenewals + 1) {
+			last, _ = pacer.join(r, id, maxPatience)
+		}
+		<-last.done
+		assert.EqualValues(t, 2, r.rounds.Load())
+	})
+}
+
+func TestSlowRoundsLeaveNoTimeToWait(t *testing.T) {
+	const slow = 200 * time.Millisecond
+	withRegistry(t, slow, func(t *testing.T, r *registry) {
+		r.run(100, 2, func() {})
+		assert.Equal(t, slow, r.run(100, 3, func() {}))
+	})
+}
+
+func TestSomeRenewalsNeverWait(t *testing.T) {
+	const round = time.Millisecond
+	withRegistry(t, round, func(t *testing.T, r *registry) {
+		assert.Equal(t, round, r.run(1, 4, func() {}), "the only client")
+		r.run(200, 6, func() {
+			i := r.connect()
+			assert.Equal(t, round, i.renew(t, 1001), "the first one")
+			assert.Equal(t, round, i.renew(t, 1001), "the next one at once")
+			time.Sleep(9 * time.Second)
+			assert.Equal(t, round, i.renew(t, 1001), "a late one")
+
+			time.Sleep(renewalPeriod)
+			i.requests <- 1001
+			synctest.Wait()
+			began := time.Now()
+			i.requests <- -1
+			assert.EqualValues(t, 10, (<-i.responses).TTL)
+			assert.Zero(t, (<-i.responses).TTL)
+			assert.LessOrEqual(t, time.Since(began), 2*round, "one behind a renewal that waits")
+		})
+	})
+}
+
+func TestASharedRoundEndsForEachStreamByItself(t *testing.T) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+		first, leaving, staying := r.connect(), r.connect(), r.connect()
+		all := []*instance{first, leaving, staying}
+		for id, i := range all {
+			i.renew(t, int64(1+id))
+		}
+		waitTogether := func() {
+			time.Sleep(renewalPeriod)
+			first.renew(t, 1)
+			staying.requests <- 3
+			synctest.Wait()
+		}
+
+		waitTogether()
+		leaving.requests <- 2
+		synctest.Wait()
+		began := time.Now()
+		leaving.leave()
+		<-leaving.ended
+		assert.Zero(t, time.Since(began))
+		assert.EqualValues(t, 10, (<-staying.responses).TTL)
+
+		waitTogether()
+		r.failure.Store(new(error(wire.ErrTimeout)))
+		assert.Equal(t, wire.ErrTimeout, <-staying.ended)
+	})
+}
