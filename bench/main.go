@@ -41,7 +41,8 @@ func run() error {
 	file := flag.String("json", "", "also write every sample to this file")
 	show := flag.String("show", "", "print the table of a file that -json wrote, and measure nothing")
 	publishes := flag.Bool("publish", false,
-		"measure the rows of results.md, keep them in run.json, and write the pages")
+		"measure the rows of results.md, keep them in run.json, and write the pages; "+
+			"with -only, the other rows stay")
 	render := flag.Bool("render", false, "write the pages from run.json, and measure nothing")
 	profiles := flag.String("profiles", "", "folder for a CPU profile of each server at each work; the figures are worse for it")
 	against := flag.String("against", "", "measure against this cairn, such as an earlier build, in the place of etcd")
@@ -77,7 +78,8 @@ func run() error {
 	}
 	wanted := want.MatchString
 	if *publishes {
-		plan, wanted = measure.Published(), publish.Shows
+		plan = measure.Published()
+		wanted = func(work string) bool { return publish.Shows(work) && want.MatchString(work) }
 	}
 	plan.Rounds = cmp.Or(*rounds, plan.Rounds)
 	plan.Keys, plan.ValueSize = cmp.Or(*keys, plan.Keys), max(*size, plan.ValueSize)
@@ -111,7 +113,7 @@ func run() error {
 		r.Etcd = process.Program{Kind: process.Etcd, Path: *against} // with the flags of etcd
 	}
 	if *publishes {
-		return publishRun(ctx, r, *dir)
+		return publishRun(ctx, r, *dir, *only != "")
 	}
 	return withPrograms(r, *dir, func() error {
 		rep, failed := r.Do(ctx)
@@ -149,6 +151,9 @@ func withPrograms(r *measure.Run, dir string, f func() error) (err error) {
 	r.Cairn = cairn
 	if r.Etcd.Path == "" {
 		r.Etcd = etcd
+	}
+	if !r.NeedsEtcdTools() {
+		return f()
 	}
 	if r.Plan.Etcdutl, err = process.Tool("etcdutl"); err != nil {
 		return err
@@ -192,6 +197,10 @@ func print(rep *report.Report, markdown bool, file string) error {
 	if file == "" {
 		return nil
 	}
+	return save(rep, file)
+}
+
+func save(rep *report.Report, file string) error {
 	f, err := os.Create(file)
 	if err != nil {
 		return err

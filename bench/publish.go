@@ -21,14 +21,25 @@ const (
 )
 
 // publishRun measures, keeps the run, and writes the pages. They name the rows that have failed.
-// A run that is interrupted changes no page.
-func publishRun(ctx context.Context, r *measure.Run, dir string) error {
+// A run that is interrupted changes no page. A partial run replaces only its own rows.
+func publishRun(ctx context.Context, r *measure.Run, dir string, partial bool) error {
 	command, err := publishCommand()
 	if err != nil {
 		return err
 	}
 	if _, err := publish.Pages(repository); err != nil { // better now than after the run
 		return err
+	}
+	kept, err := publish.KeptRun(repository)
+	if err != nil {
+		return err
+	}
+	if len(r.Works()) == 0 {
+		return errors.New("bench: -only selects no row of the pages: see -publish -list")
+	}
+	if partial && kept.Keys != r.Plan.Keys {
+		return fmt.Errorf("bench: the large store of the other rows has %d keys: add -keys %[1]d",
+			kept.Keys)
 	}
 	if err := os.MkdirAll(filepath.Dir(lastRun), 0o755); err != nil {
 		return err
@@ -42,15 +53,21 @@ func publishRun(ctx context.Context, r *measure.Run, dir string) error {
 		if source.Etcd, err = lastWord(r.Etcd.Path, "--version"); err != nil {
 			return err
 		}
-		if source.EtcdV2, err = lastWord(r.EtcdV2.Path, "--version"); err != nil {
-			return err
+		if r.NeedsEtcdTools() {
+			if source.EtcdV2, err = lastWord(r.EtcdV2.Path, "--version"); err != nil {
+				return err
+			}
 		}
 		rep, failed := r.Do(ctx)
 		rep.Source = source
 		for _, row := range rep.Rows {
 			row.Targets = nil // they are set for the sizes of the full plan
 		}
-		if err := print(rep, false, lastRun); err != nil {
+		whole := rep
+		if partial {
+			whole = kept.With(rep)
+		}
+		if err := errors.Join(print(rep, false, ""), save(whole, lastRun)); err != nil {
 			return errors.Join(failed, err)
 		}
 		if ctx.Err() != nil || len(rep.Rows) == 0 {
@@ -76,8 +93,11 @@ func publishCommand() (command string, err error) {
 		case "publish", "dir":
 		case "rounds", "keys":
 			command += fmt.Sprintf(" -%s %s", f.Name, f.Value)
+		case "only":
+			command += " -only '" + strings.ReplaceAll(f.Value.String(), "'", `'\''`) + "'"
 		default:
-			err = fmt.Errorf("bench: -publish takes only -dir, -rounds and -keys, not -%s", f.Name)
+			err = fmt.Errorf("bench: -publish takes only -dir, -only, -rounds and -keys, not -%s",
+				f.Name)
 		}
 	})
 	if os.Getenv("CAIRN_PROGRAM") != "" || os.Getenv("CAIRN_BIN") != "" {

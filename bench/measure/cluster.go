@@ -188,9 +188,9 @@ func (r *Run) onCluster(ctx context.Context, sc *scene, program process.Program,
 	defer cancel()
 	dir := r.folder(program.Kind)
 	plan := r.Plan
-	plan.secure = sc.secure
+	plan.secure, plan.clientCerts = sc.secure, sc.clientCerts
 	plan.RoundTrip = cmp.Or(sc.roundTrip, plan.RoundTrip)
-	s, err := newCluster(ctx, program, dir, &plan, sc.members, r.args()...)
+	s, err := newCluster(ctx, program, dir, &plan, sc.members, append(r.args(), sc.args...)...)
 	if s != nil {
 		defer func() { err = errors.Join(err, s.endCluster(dir)) }()
 	}

@@ -18,7 +18,8 @@ func farScene(p *Plan) *scene {
 	return &scene{members: 3, roundTrip: farRoundTrip,
 		prepare: func(ctx context.Context, s *subject) error { return s.load(ctx, "far", 1) },
 		rows: []row{
-			{work: name + "a follower, 1 client", measure: atFollower(farGets(1))},
+			{work: name + "a follower, 1 client", measure: atFollower(farGets(1)),
+				targets: targets{times(report.Mean, 0.55)}},
 			{work: name + "a follower, " + many, measure: atFollower(farGets(p.Conns)),
 				targets: targets{times(report.Mean, 0.75)}},
 			{work: name + "the leader, " + many, measure: farGets(p.Conns)},

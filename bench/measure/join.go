@@ -110,6 +110,9 @@ func (s *subject) startLearner(ctx context.Context, leader conn, learner *proces
 
 // catchUp starts a learner while a client reads and writes. It measures the time until the learner
 // has caught up, and the peak of the learner's memory.
+//
+// The p99 covers a fixed window from the start of the learner. The time until it has caught up
+// would not do: an etcd can be idle for seconds of that time, and those would lower its p99.
 func (s *subject) catchUp(ctx context.Context, leader conn, learner *process.Server) (
 	report.Sample, error) {
 	p, err := s.probe(ctx)
@@ -119,16 +122,18 @@ func (s *subject) catchUp(ctx context.Context, leader conn, learner *process.Ser
 	time.Sleep(s.plan.Run) // the prober measures the p99 without the learner
 	usual := p.write.Load().quantile(0.99)
 	p.begin()
+	inWindow := make(chan float64, 1)
+	time.AfterFunc(s.plan.Run, func() { inWindow <- p.write.Load().quantile(0.99) })
 	sample, err := s.timed(func() error { return s.startLearner(ctx, leader, learner) })
 	if err != nil {
 		return nil, errors.Join(err, p.end(report.Sample{}))
 	}
 	// The other figures of timed are those of the leader, so the row leaves them out.
 	sample = report.Sample{report.Time: sample[report.Time]}
-	sample[report.P99] = p.write.Load().quantile(0.99)
-	sample[report.Slowed] = sample[report.P99] / usual
 	m, err := learner.Memory()
 	sample[report.Memory] = float64(m.Peak)
+	sample[report.P99], sample[report.Window] = <-inWindow, s.plan.Run.Seconds()
+	sample[report.Slowed] = sample[report.P99] / usual
 	return sample, errors.Join(err, p.end(sample), holds(ctx, learner, s.plan.Keys))
 }
 

@@ -12,6 +12,7 @@ type Plan struct {
 	Settle time.Duration // time for a server to finish background work
 	Slow   time.Duration // duration of a row that reads one page at a time
 	Idle   time.Duration // for which a cluster without clients is measured
+	Paced  time.Duration // for which a paced load is measured
 	Light  time.Duration // of the light load before the memory of the large store is measured
 	Steady time.Duration // for which all members of cairn run before the leader goes silent
 	Limit  time.Duration // after which one measurement has failed; 0 for none
@@ -29,6 +30,10 @@ type Plan struct {
 	Nodes     int // of Kubernetes; also the number of objects of each resource
 	Batch     int // number of puts in a transaction
 	Touched   int // number of puts between two restarts
+
+	Instances  int // of the larger paced registry; the smaller one has a tenth
+	PacedNodes int // of the larger paced Kubernetes; the smaller one has a twentieth
+	Resources  int // of both
 
 	ChurnKeys   int // of the larger store with routine compactions; the smaller one has a tenth
 	HotKeys     int // that change many times between two of them
@@ -56,7 +61,8 @@ type Plan struct {
 
 	Etcdutl string // etcd's tool for backups
 
-	secure bool // a new cluster has TLS
+	secure      bool // a new cluster has TLS
+	clientCerts bool // and its clients need a certificate
 }
 
 func (p *Plan) rounds(slow bool) int {
@@ -74,6 +80,7 @@ func Full() Plan {
 		Slow: 2 * time.Second, Idle: 60 * time.Second, JavaWarm: time.Minute, RivalKeys: 1000,
 		Clients: 1000, Conns: 100, Space: 100_000, Page: 10_000, Keys: 1_000_000, Batch: 100,
 		Touched: 10_000, ValueSize: valueSize, Crowd: 1_000_000, Nodes: 5000,
+		Paced: 30 * time.Second, Instances: 2000, PacedNodes: 2000, Resources: 150,
 		ChurnKeys: 200_000, HotKeys: 500, Compactions: 24, Flushes: flushesADay,
 		Watchers: 1000, WatchConns: 10, Events: 2000, OwnKeys: 10_000, OwnEvents: 100_000,
 		Writers: 50,
@@ -82,13 +89,13 @@ func Full() Plan {
 	}
 }
 
-// Published is the plan of docs/performance.md. Its rows take about twenty minutes on two cores.
+// Published is the plan of docs/performance.md. Its rows take about 40 minutes on two cores.
 func Published() Plan {
 	p := Full()
 	p.Warm, p.Run = 500*time.Millisecond, 1500*time.Millisecond
 	p.Settle, p.Slow = time.Second, 500*time.Millisecond
 	p.Keys, p.Events = 100_000, 250
-	p.Spared = 1
+	p.Spared, p.Paced = 1, 10*time.Second
 	p.Idle, p.JavaWarm = 4*time.Second, 20*time.Second
 	p.Limit, p.SkipPlain = p.Light+time.Minute, true
 	return p
@@ -100,7 +107,7 @@ func Quick() Plan {
 	p.Rounds, p.Light = 1, 5*time.Second
 	p.Warm, p.Run, p.Settle, p.Slow = 500*time.Millisecond, 2*time.Second, time.Second, time.Second
 	p.Idle, p.JavaWarm = 4*time.Second, 20*time.Second
-	p.Keys, p.Crowd = 200_000, 200_000
+	p.Keys, p.Crowd, p.Paced = 200_000, 200_000, 10*time.Second
 	p.Events, p.OwnEvents, p.Polled = 1000, 50_000, 200
 	p.ArchivePuts, p.ArchiveObjects = 100_000, 1000
 	return p
@@ -115,6 +122,7 @@ func Tiny() Plan {
 		Idle: 100 * time.Millisecond, JavaWarm: time.Millisecond, RivalKeys: 20,
 		Clients: 20, Conns: 4, Space: 100, Page: 500, Keys: 2000, Batch: 100, Touched: 200,
 		ValueSize: valueSize, Crowd: 400, Nodes: 20,
+		Paced: 600 * time.Millisecond, Instances: 40, PacedNodes: 60, Resources: 8,
 		ChurnKeys: 500, HotKeys: 10, Compactions: 2, Flushes: 50,
 		Watchers: 20, WatchConns: 4, Events: 50, OwnKeys: 40, OwnEvents: 400, Writers: 5,
 		V2Conns: []int{1, 4}, Polls: 20, Polled: 20,

@@ -86,6 +86,14 @@ func (r *Run) NeedsEtcd() bool {
 	})
 }
 
+// NeedsEtcdTools reports whether a selected row can use etcdutl or the etcd of the v2 API. Only
+// rows with single servers do.
+func (r *Run) NeedsEtcdTools() bool {
+	return slices.ContainsFunc(scenes(&r.Plan), func(sc *scene) bool {
+		return !sc.standalone && !sc.rivals && sc.members == 0 && sc.selected(r.Want) != nil
+	})
+}
+
 // pair has etcd and cairn, or one of them.
 type pair []*subject
 

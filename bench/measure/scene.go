@@ -31,6 +31,9 @@ type scene struct {
 	v2      bool   // the servers have the v2 API
 	secure  bool   // the servers also have a URL with TLS
 
+	args        []string // more flags for the members of a cluster
+	clientCerts bool     // clients of a secure cluster need a certificate
+
 	slow       bool          // see Plan.Spared; scenes with copies are always slow
 	rivals     bool          // the rows compare cairn with ZooKeeper and Consul
 	standalone bool          // the rows start their own servers, and measure only cairn

@@ -2,6 +2,7 @@ package measure
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"slices"
@@ -54,11 +55,21 @@ func (s *subject) secureMembers(dir string) error {
 	cert, key := flags[1], flags[3]
 	process.Secure(s.members, "--peer-cert-file", cert, "--peer-key-file", key,
 		"--peer-trusted-ca-file", cert, "--peer-client-cert-auth")
+	if s.plan.clientCerts {
+		pair, err := tls.LoadX509KeyPair(cert, key)
+		if err != nil {
+			return err
+		}
+		trust.Certificates = []tls.Certificate{pair}
+		flags = append(flags, "--trusted-ca-file", cert, "--client-cert-auth")
+	}
+	s.tls = trust
 	addrs := map[string]string{}
 	for _, m := range s.members {
 		if addrs[m.Addr], err = ports.Addr(); err != nil {
 			return err
 		}
+		s.tlsURLs = append(s.tlsURLs, "https://"+addrs[m.Addr])
 		m.Args = slices.Concat(m.Args, flags,
 			[]string{"--listen-client-urls", "http://" + m.Addr + ",https://" + addrs[m.Addr]})
 	}

@@ -26,6 +26,7 @@ type subject struct {
 
 	way     []grpc.DialOption // how clients connect, if not plainly
 	tlsAddr string            // address with TLS, if there is one
+	tlsURLs []string          // of all members of a secure cluster
 	tls     *tls.Config       // configuration of clients with TLS
 }
 

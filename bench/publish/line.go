@@ -69,6 +69,7 @@ var metricNames = map[report.Metric]string{
 	report.Failed:     "failed calls",
 	report.MaxDelay:   "longest delay of a watch",
 	report.PutP99:     "latency of another client's puts, p99",
+	report.RenewalP99: "latency of a renewal, p99",
 	report.OfRestored: "time, divided by that of a freshly restored member",
 }
 

@@ -50,6 +50,15 @@ func Write(root string) error {
 
 // Pages returns what Write would write, by path.
 func Pages(root string) (map[string]string, error) {
+	run, err := KeptRun(root)
+	if err != nil {
+		return nil, err
+	}
+	return render(root, run)
+}
+
+// KeptRun returns the run that the pages of the repository at root show.
+func KeptRun(root string) (*report.Report, error) {
 	b, err := os.ReadFile(filepath.Join(root, RunFile))
 	if err != nil {
 		return nil, err
@@ -58,7 +67,7 @@ func Pages(root string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", RunFile, err)
 	}
-	return render(root, run)
+	return run, nil
 }
 
 func render(root string, run *report.Report) (map[string]string, error) {
@@ -123,6 +132,9 @@ type view struct {
 	Lists     []report.ListsRow
 	Disks     diskRows
 	Summary   summary
+	Paced     []pacedLine
+	PacedHarm []string // failed calls and lost leases
+	LaterRuns []laterRun
 
 	CompactionReads []line
 
@@ -133,6 +145,7 @@ type view struct {
 	Defragment *report.Figure
 	IdleMemory *report.Figure
 	DataMemory *report.Figure
+	JoinWindow *report.Figure
 }
 
 // viewOf sorts the figures by their results, so that no run can hide a loss among the gains.
@@ -141,7 +154,8 @@ func viewOf(run *report.Report) view {
 	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), Gets: first(gets),
 		Killed: first(killed), Silent: first(silent), Defragment: first(defragment),
 		IdleMemory: idle.figure(run, report.Memory)}
-	v.DataMemory = first(loaded)
+	v.DataMemory, v.JoinWindow = first(loaded), joining.figure(run, report.Window)
+	v.LaterRuns = laterRunsOf(run)
 	v.Rivals = []rivalTable{rivalTableOf(run, report.ZooKeeper), rivalTableOf(run, report.Consul)}
 	for _, m := range putParts.metrics {
 		if f := putParts.figure(run, m); f != nil {
@@ -171,5 +185,6 @@ func viewOf(run *report.Report) view {
 		}
 	}
 	v.addWaits(run)
+	v.addPaced(run)
 	return v
 }

@@ -3,7 +3,6 @@ package publish
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -28,7 +27,7 @@ func TestPagesShowTheKeptRun(t *testing.T) {
 // Each row selects one work of the plan, and the READMEs have all their rows then.
 func TestPagesOfACompleteRun(t *testing.T) {
 	run := &report.Report{}
-	for _, r := range slices.Concat(rows, rivalRows, noisyRows, realRows) {
+	for _, r := range publishedRows() {
 		works := (&measure.Run{Plan: measure.Published(), Want: r.work.MatchString}).Works()
 		if len(works) != 1 {
 			t.Fatalf("%s selects %q", r.work, works)

@@ -56,6 +56,9 @@ var (
 		"compaction after 5500 changes, 200,000 keys of 2 KB", report.CPU)
 )
 
+var joining = show("a new member", "large store: puts while a new member joins",
+	report.P99, report.MaxWrite)
+
 // putParts stands in the text, and not in a table.
 var putParts = show("3 members: the parts of a put", "",
 	report.InClient, report.InSync, report.InApply, report.InNetwork)
@@ -84,7 +87,7 @@ var rows = []row{
 	show("kill -9 to serving", "large store: restart after `kill -9`", report.Time),
 	show("backup of", "large store: backup", report.Time, report.MaxWrite),
 	show("restore a backup", "large store: restore", report.Time),
-	show("a new member", "large store: puts while a new member joins", report.P99, report.MaxWrite),
+	joining,
 	show("compaction of", "large store: compact one revision of each key",
 		report.Time, report.MaxWrite),
 	defragment,
@@ -102,9 +105,12 @@ var rows = []row{
 		report.Time, report.OfRestored),
 }
 
+// publishedRows returns the rows of all tables.
+func publishedRows() []row { return slices.Concat(pacedRows, rows, rivalRows, noisyRows, realRows) }
+
 // Shows reports whether the pages have figures of this work.
 func Shows(work string) bool {
-	return slices.ContainsFunc(slices.Concat(rows, rivalRows, noisyRows, realRows, []row{putParts}),
+	return slices.ContainsFunc(append(publishedRows(), putParts),
 		func(r row) bool { return r.work.MatchString(work) })
 }
 

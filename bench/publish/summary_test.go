@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,7 +14,11 @@ func TestTheSummaryHasEachLossOfTheKeptRun(t *testing.T) {
 	pages, err := Pages(root)
 	require.NoError(t, err)
 	for text := range strings.Lines(pages[allRows]) {
-		if strings.Contains(text, "**cairn loses**") {
+		// The paced loads have a table of another form: see TestThePagesShowAPacedLoad.
+		isPaced := slices.ContainsFunc(pacedRows, func(r row) bool {
+			return strings.HasPrefix(text, "| "+r.label+" |")
+		})
+		if strings.Contains(text, "**cairn loses**") && !isPaced {
 			require.Contains(t, pages[page], strings.TrimPrefix(text, "| "))
 		}
 	}

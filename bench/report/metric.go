@@ -17,6 +17,8 @@ const (
 	Mean       Metric = "latency, mean"
 	P50        Metric = "latency, p50"
 	P99        Metric = "latency, p99"
+	Window     Metric = "window of the p99"
+	RenewalP99 Metric = "renewals, p99"
 	Slowed     Metric = "latency, p99, times that before"
 	MaxRead    Metric = "longest read meanwhile"
 	MaxWrite   Metric = "longest write meanwhile"
@@ -64,8 +66,8 @@ const (
 	InApply   Metric = "apply"
 )
 
-var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Slowed, MaxRead, MaxWrite, Failed,
-	PutP50, PutP99, GetP50, GetP99, Lost, Elections,
+var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Window, RenewalP99, Slowed,
+	MaxRead, MaxWrite, Failed, PutP50, PutP99, GetP50, GetP99, Lost, Elections,
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
 	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, ColdBytes, ReadBytes,

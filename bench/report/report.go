@@ -18,6 +18,7 @@ type Row struct {
 	Etcd    []Sample `json:"etcd"`
 	Cairn   []Sample `json:"cairn"`
 	Rivals  []Rival  `json:"rivals,omitempty"`
+	Origin  Origin   `json:"origin,omitzero"` // if the row is from a later run than its report
 }
 
 // Source says what a published run has measured.
