@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -13,6 +14,9 @@ type Info struct {
 	Since     time.Time
 	Delivered int64 // revision up to which the client was sent everything
 	Waiting   int64 // number of later revisions
+	First     int64 // the first revision that the client has asked for
+	NoPut     bool  // the filters of the request
+	NoDelete  bool
 }
 
 // Watchers calls fn for the watchers whose range has keys in common with r, until fn returns false.
@@ -48,7 +52,8 @@ func (s *Stream) each(r wire.Range, fn func(Info) bool) bool {
 				continue
 			}
 			i := Info{Label: s.cfg.Label, Range: of, Since: time.Unix(w.since, 0),
-				Delivered: delivered}
+				Delivered: delivered, First: cmp.Or(w.start, w.createdAt+1), NoPut: w.noPut,
+				NoDelete: w.noDelete}
 			if w.behind {
 				i.Delivered = w.shown
 			}

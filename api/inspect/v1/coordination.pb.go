@@ -29,7 +29,7 @@ const (
 type Participant_State int32
 
 const (
-	Participant_UNKNOWN  Participant_State = 0 // the caller does not see all keys of this lock
+	Participant_UNKNOWN  Participant_State = 0 // the caller does not see all keys of this lock, or it may be none
 	Participant_HOLDER   Participant_State = 1
 	Participant_LEADER   Participant_State = 2 // a holder whose key has a value
 	Participant_WAITING  Participant_State = 3
@@ -85,7 +85,8 @@ type GroupsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // those with a key in this range; all if empty
 	RangeEnd      []byte                 `protobuf:"bytes,2,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
-	Limit         int32                  `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"` // groups; 100 if 0, at most 500
+	Limit         int32                  `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`     // groups; 100 if 0, at most 500
+	Drained       bool                   `protobuf:"varint,4,opt,name=drained,proto3" json:"drained,omitempty"` // Services also looks for drained instances, among at most 1,000,000 keys
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -139,6 +140,13 @@ func (x *GroupsRequest) GetLimit() int32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *GroupsRequest) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
 }
 
 type GroupsPage struct {
@@ -207,6 +215,8 @@ type Group struct {
 	Name          []byte                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Participants  []*Participant         `protobuf:"bytes,2,rep,name=participants,proto3" json:"participants,omitempty"` // at most 1000
 	Count         int64                  `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`              // all of them
+	Drained       []*Participant         `protobuf:"bytes,4,rep,name=drained,proto3" json:"drained,omitempty"`           // on request: the key is the mark, and the value is the address
+	Ambiguous     bool                   `protobuf:"varint,5,opt,name=ambiguous,proto3" json:"ambiguous,omitempty"`      // the keys fit an election and a service, and both calls list them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -262,6 +272,20 @@ func (x *Group) GetCount() int64 {
 	return 0
 }
 
+func (x *Group) GetDrained() []*Participant {
+	if x != nil {
+		return x.Drained
+	}
+	return nil
+}
+
+func (x *Group) GetAmbiguous() bool {
+	if x != nil {
+		return x.Ambiguous
+	}
+	return false
+}
+
 type Participant struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Key            []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -272,8 +296,13 @@ type Participant struct {
 	Ttl            int64                  `protobuf:"varint,6,opt,name=ttl,proto3" json:"ttl,omitempty"`                                             // seconds
 	Left           int64                  `protobuf:"varint,7,opt,name=left,proto3" json:"left,omitempty"`                                           // milliseconds, as the member that answers counts them
 	Owner          string                 `protobuf:"bytes,8,opt,name=owner,proto3" json:"owner,omitempty"`                                          // user and address that renewed the lease last; for root
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// These are for instances.
+	Addresses     []string          `protobuf:"bytes,9,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	Metadata      map[string]string `protobuf:"bytes,10,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with version and weight, if the layout has them
+	Layout        string            `protobuf:"bytes,11,opt,name=layout,proto3" json:"layout,omitempty"`                                                                               // endpoints, Kratos, Kitex, go-micro, go-zero or host:port
+	Drainable     bool              `protobuf:"varint,12,opt,name=drainable,proto3" json:"drainable,omitempty"`                                                                        // its process watches the key with "/drained" appended
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Participant) Reset() {
@@ -362,24 +391,55 @@ func (x *Participant) GetOwner() string {
 	return ""
 }
 
+func (x *Participant) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *Participant) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
+func (x *Participant) GetLayout() string {
+	if x != nil {
+		return x.Layout
+	}
+	return ""
+}
+
+func (x *Participant) GetDrainable() bool {
+	if x != nil {
+		return x.Drainable
+	}
+	return false
+}
+
 var File_api_inspect_v1_coordination_proto protoreflect.FileDescriptor
 
 const file_api_inspect_v1_coordination_proto_rawDesc = "" +
 	"\n" +
-	"!api/inspect/v1/coordination.proto\x12\x10cairn.inspect.v1\"T\n" +
+	"!api/inspect/v1/coordination.proto\x12\x10cairn.inspect.v1\"n\n" +
 	"\rGroupsRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\x05R\x05limit\"m\n" +
+	"\x05limit\x18\x03 \x01(\x05R\x05limit\x12\x18\n" +
+	"\adrained\x18\x04 \x01(\bR\adrained\"m\n" +
 	"\n" +
 	"GroupsPage\x12/\n" +
 	"\x06groups\x18\x01 \x03(\v2\x17.cairn.inspect.v1.GroupR\x06groups\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x03R\brevision\"t\n" +
+	"\brevision\x18\x03 \x01(\x03R\brevision\"\xcb\x01\n" +
 	"\x05Group\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12A\n" +
 	"\fparticipants\x18\x02 \x03(\v2\x1d.cairn.inspect.v1.ParticipantR\fparticipants\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x03R\x05count\"\xb4\x02\n" +
+	"\x05count\x18\x03 \x01(\x03R\x05count\x127\n" +
+	"\adrained\x18\x04 \x03(\v2\x1d.cairn.inspect.v1.ParticipantR\adrained\x12\x1c\n" +
+	"\tambiguous\x18\x05 \x01(\bR\tambiguous\"\x8e\x04\n" +
 	"\vParticipant\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x129\n" +
 	"\x05state\x18\x02 \x01(\x0e2#.cairn.inspect.v1.Participant.StateR\x05state\x12\x14\n" +
@@ -388,7 +448,15 @@ const file_api_inspect_v1_coordination_proto_rawDesc = "" +
 	"\x05lease\x18\x05 \x01(\x03R\x05lease\x12\x10\n" +
 	"\x03ttl\x18\x06 \x01(\x03R\x03ttl\x12\x12\n" +
 	"\x04left\x18\a \x01(\x03R\x04left\x12\x14\n" +
-	"\x05owner\x18\b \x01(\tR\x05owner\"G\n" +
+	"\x05owner\x18\b \x01(\tR\x05owner\x12\x1c\n" +
+	"\taddresses\x18\t \x03(\tR\taddresses\x12G\n" +
+	"\bmetadata\x18\n" +
+	" \x03(\v2+.cairn.inspect.v1.Participant.MetadataEntryR\bmetadata\x12\x16\n" +
+	"\x06layout\x18\v \x01(\tR\x06layout\x12\x1c\n" +
+	"\tdrainable\x18\f \x01(\bR\tdrainable\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"G\n" +
 	"\x05State\x12\v\n" +
 	"\aUNKNOWN\x10\x00\x12\n" +
 	"\n" +
@@ -414,27 +482,30 @@ func file_api_inspect_v1_coordination_proto_rawDescGZIP() []byte {
 }
 
 var file_api_inspect_v1_coordination_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_api_inspect_v1_coordination_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_api_inspect_v1_coordination_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_api_inspect_v1_coordination_proto_goTypes = []any{
 	(Participant_State)(0), // 0: cairn.inspect.v1.Participant.State
 	(*GroupsRequest)(nil),  // 1: cairn.inspect.v1.GroupsRequest
 	(*GroupsPage)(nil),     // 2: cairn.inspect.v1.GroupsPage
 	(*Group)(nil),          // 3: cairn.inspect.v1.Group
 	(*Participant)(nil),    // 4: cairn.inspect.v1.Participant
+	nil,                    // 5: cairn.inspect.v1.Participant.MetadataEntry
 }
 var file_api_inspect_v1_coordination_proto_depIdxs = []int32{
 	3, // 0: cairn.inspect.v1.GroupsPage.groups:type_name -> cairn.inspect.v1.Group
 	4, // 1: cairn.inspect.v1.Group.participants:type_name -> cairn.inspect.v1.Participant
-	0, // 2: cairn.inspect.v1.Participant.state:type_name -> cairn.inspect.v1.Participant.State
-	1, // 3: cairn.inspect.v1.Coordination.Locks:input_type -> cairn.inspect.v1.GroupsRequest
-	1, // 4: cairn.inspect.v1.Coordination.Services:input_type -> cairn.inspect.v1.GroupsRequest
-	2, // 5: cairn.inspect.v1.Coordination.Locks:output_type -> cairn.inspect.v1.GroupsPage
-	2, // 6: cairn.inspect.v1.Coordination.Services:output_type -> cairn.inspect.v1.GroupsPage
-	5, // [5:7] is the sub-list for method output_type
-	3, // [3:5] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	4, // 2: cairn.inspect.v1.Group.drained:type_name -> cairn.inspect.v1.Participant
+	0, // 3: cairn.inspect.v1.Participant.state:type_name -> cairn.inspect.v1.Participant.State
+	5, // 4: cairn.inspect.v1.Participant.metadata:type_name -> cairn.inspect.v1.Participant.MetadataEntry
+	1, // 5: cairn.inspect.v1.Coordination.Locks:input_type -> cairn.inspect.v1.GroupsRequest
+	1, // 6: cairn.inspect.v1.Coordination.Services:input_type -> cairn.inspect.v1.GroupsRequest
+	2, // 7: cairn.inspect.v1.Coordination.Locks:output_type -> cairn.inspect.v1.GroupsPage
+	2, // 8: cairn.inspect.v1.Coordination.Services:output_type -> cairn.inspect.v1.GroupsPage
+	7, // [7:9] is the sub-list for method output_type
+	5, // [5:7] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_api_inspect_v1_coordination_proto_init() }
@@ -448,7 +519,7 @@ func file_api_inspect_v1_coordination_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_inspect_v1_coordination_proto_rawDesc), len(file_api_inspect_v1_coordination_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -85,6 +85,62 @@ func (Order) EnumDescriptor() ([]byte, []int) {
 	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{0}
 }
 
+// Delivery says what has become of WatchersPage.newest.
+type Watcher_Delivery int32
+
+const (
+	Watcher_UNKNOWN     Watcher_Delivery = 0 // there is no such change, or the member is older than 0.9.0
+	Watcher_SENT        Watcher_Delivery = 1
+	Watcher_PENDING     Watcher_Delivery = 2
+	Watcher_BEGAN_LATER Watcher_Delivery = 3 // the watch begins after the change
+	Watcher_FILTERED    Watcher_Delivery = 4 // the client has asked for no changes of this kind
+)
+
+// Enum value maps for Watcher_Delivery.
+var (
+	Watcher_Delivery_name = map[int32]string{
+		0: "UNKNOWN",
+		1: "SENT",
+		2: "PENDING",
+		3: "BEGAN_LATER",
+		4: "FILTERED",
+	}
+	Watcher_Delivery_value = map[string]int32{
+		"UNKNOWN":     0,
+		"SENT":        1,
+		"PENDING":     2,
+		"BEGAN_LATER": 3,
+		"FILTERED":    4,
+	}
+)
+
+func (x Watcher_Delivery) Enum() *Watcher_Delivery {
+	p := new(Watcher_Delivery)
+	*p = x
+	return p
+}
+
+func (x Watcher_Delivery) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Watcher_Delivery) Descriptor() protoreflect.EnumDescriptor {
+	return file_api_inspect_v1_inspect_proto_enumTypes[1].Descriptor()
+}
+
+func (Watcher_Delivery) Type() protoreflect.EnumType {
+	return &file_api_inspect_v1_inspect_proto_enumTypes[1]
+}
+
+func (x Watcher_Delivery) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Watcher_Delivery.Descriptor instead.
+func (Watcher_Delivery) EnumDescriptor() ([]byte, []int) {
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{24, 0}
+}
+
 type ClusterRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Timelines     bool                   `protobuf:"varint,1,opt,name=timelines,proto3" json:"timelines,omitempty"` // the answer also has the figures for charts
@@ -1274,7 +1330,7 @@ type Child struct {
 	GrowthAtLeast bool                   `protobuf:"varint,6,opt,name=growth_at_least,json=growthAtLeast,proto3" json:"growth_at_least,omitempty"` // the prefix was too small to be recorded at the beginning
 	Reads         *Rate                  `protobuf:"bytes,7,opt,name=reads,proto3" json:"reads,omitempty"`
 	Writes        *Rate                  `protobuf:"bytes,8,opt,name=writes,proto3" json:"writes,omitempty"`
-	Watchers      int64                  `protobuf:"varint,9,opt,name=watchers,proto3" json:"watchers,omitempty"`
+	Watchers      int64                  `protobuf:"varint,9,opt,name=watchers,proto3" json:"watchers,omitempty"` // whose ranges overlap it; one watcher can count for several children
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2215,6 +2271,7 @@ type WatchersPage struct {
 	Watchers      []*Watcher             `protobuf:"bytes,1,rep,name=watchers,proto3" json:"watchers,omitempty"` // those that wait for most events first
 	Count         int64                  `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`      // all of them
 	Missing       []string               `protobuf:"bytes,3,rep,name=missing,proto3" json:"missing,omitempty"`   // names of members that did not answer
+	Newest        int64                  `protobuf:"varint,4,opt,name=newest,proto3" json:"newest,omitempty"`    // for a single key: the revision of its newest change; 0 if none is known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2270,16 +2327,24 @@ func (x *WatchersPage) GetMissing() []string {
 	return nil
 }
 
+func (x *WatchersPage) GetNewest() int64 {
+	if x != nil {
+		return x.Newest
+	}
+	return 0
+}
+
 type Watcher struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`   // name
-	User          string                 `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`       // for root
-	Address       string                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"` // for root
-	Key           []byte                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	User          string                 `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`       // for root, and for the user itself
+	Address       string                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"` // the same
+	Key           []byte                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`         // of its range, as far as the caller may read it
 	RangeEnd      []byte                 `protobuf:"bytes,5,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
 	Since         int64                  `protobuf:"varint,6,opt,name=since,proto3" json:"since,omitempty"`         // Unix time
 	Delivered     int64                  `protobuf:"varint,7,opt,name=delivered,proto3" json:"delivered,omitempty"` // revision up to which it has everything
 	Waiting       int64                  `protobuf:"varint,8,opt,name=waiting,proto3" json:"waiting,omitempty"`     // revisions that it has not got yet
+	Delivery      Watcher_Delivery       `protobuf:"varint,9,opt,name=delivery,proto3,enum=cairn.inspect.v1.Watcher_Delivery" json:"delivery,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2368,6 +2433,13 @@ func (x *Watcher) GetWaiting() int64 {
 		return x.Waiting
 	}
 	return 0
+}
+
+func (x *Watcher) GetDelivery() Watcher_Delivery {
+	if x != nil {
+		return x.Delivery
+	}
+	return Watcher_UNKNOWN
 }
 
 type LeasesRequest struct {
@@ -3492,11 +3564,12 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x0fWatchersRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\x05R\x05limit\"u\n" +
+	"\x05limit\x18\x03 \x01(\x05R\x05limit\"\x8d\x01\n" +
 	"\fWatchersPage\x125\n" +
 	"\bwatchers\x18\x01 \x03(\v2\x19.cairn.inspect.v1.WatcherR\bwatchers\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x03R\x05count\x12\x18\n" +
-	"\amissing\x18\x03 \x03(\tR\amissing\"\xcc\x01\n" +
+	"\amissing\x18\x03 \x03(\tR\amissing\x12\x16\n" +
+	"\x06newest\x18\x04 \x01(\x03R\x06newest\"\xdb\x02\n" +
 	"\aWatcher\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12\x18\n" +
@@ -3505,7 +3578,14 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\trange_end\x18\x05 \x01(\fR\brangeEnd\x12\x14\n" +
 	"\x05since\x18\x06 \x01(\x03R\x05since\x12\x1c\n" +
 	"\tdelivered\x18\a \x01(\x03R\tdelivered\x12\x18\n" +
-	"\awaiting\x18\b \x01(\x03R\awaiting\"d\n" +
+	"\awaiting\x18\b \x01(\x03R\awaiting\x12>\n" +
+	"\bdelivery\x18\t \x01(\x0e2\".cairn.inspect.v1.Watcher.DeliveryR\bdelivery\"M\n" +
+	"\bDelivery\x12\v\n" +
+	"\aUNKNOWN\x10\x00\x12\b\n" +
+	"\x04SENT\x10\x01\x12\v\n" +
+	"\aPENDING\x10\x02\x12\x0f\n" +
+	"\vBEGAN_LATER\x10\x03\x12\f\n" +
+	"\bFILTERED\x10\x04\"d\n" +
 	"\rLeasesRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x03R\x02id\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1b\n" +
@@ -3613,106 +3693,108 @@ func file_api_inspect_v1_inspect_proto_rawDescGZIP() []byte {
 	return file_api_inspect_v1_inspect_proto_rawDescData
 }
 
-var file_api_inspect_v1_inspect_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_api_inspect_v1_inspect_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_api_inspect_v1_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_api_inspect_v1_inspect_proto_goTypes = []any{
 	(Order)(0),              // 0: cairn.inspect.v1.Order
-	(*ClusterRequest)(nil),  // 1: cairn.inspect.v1.ClusterRequest
-	(*ClusterReport)(nil),   // 2: cairn.inspect.v1.ClusterReport
-	(*Reserves)(nil),        // 3: cairn.inspect.v1.Reserves
-	(*Joiner)(nil),          // 4: cairn.inspect.v1.Joiner
-	(*Member)(nil),          // 5: cairn.inspect.v1.Member
-	(*Series)(nil),          // 6: cairn.inspect.v1.Series
-	(*Timeline)(nil),        // 7: cairn.inspect.v1.Timeline
-	(*Finding)(nil),         // 8: cairn.inspect.v1.Finding
-	(*Happening)(nil),       // 9: cairn.inspect.v1.Happening
-	(*TreeRequest)(nil),     // 10: cairn.inspect.v1.TreeRequest
-	(*TreePage)(nil),        // 11: cairn.inspect.v1.TreePage
-	(*Child)(nil),           // 12: cairn.inspect.v1.Child
-	(*Rate)(nil),            // 13: cairn.inspect.v1.Rate
-	(*KeysRequest)(nil),     // 14: cairn.inspect.v1.KeysRequest
-	(*KeysPage)(nil),        // 15: cairn.inspect.v1.KeysPage
-	(*Row)(nil),             // 16: cairn.inspect.v1.Row
-	(*SearchRequest)(nil),   // 17: cairn.inspect.v1.SearchRequest
-	(*SearchBatch)(nil),     // 18: cairn.inspect.v1.SearchBatch
-	(*Hit)(nil),             // 19: cairn.inspect.v1.Hit
-	(*HistoryRequest)(nil),  // 20: cairn.inspect.v1.HistoryRequest
-	(*HistoryPage)(nil),     // 21: cairn.inspect.v1.HistoryPage
-	(*Version)(nil),         // 22: cairn.inspect.v1.Version
-	(*WatchersRequest)(nil), // 23: cairn.inspect.v1.WatchersRequest
-	(*WatchersPage)(nil),    // 24: cairn.inspect.v1.WatchersPage
-	(*Watcher)(nil),         // 25: cairn.inspect.v1.Watcher
-	(*LeasesRequest)(nil),   // 26: cairn.inspect.v1.LeasesRequest
-	(*LeasesPage)(nil),      // 27: cairn.inspect.v1.LeasesPage
-	(*Lease)(nil),           // 28: cairn.inspect.v1.Lease
-	(*EventsRequest)(nil),   // 29: cairn.inspect.v1.EventsRequest
-	(*Interval)(nil),        // 30: cairn.inspect.v1.Interval
-	(*EventBatch)(nil),      // 31: cairn.inspect.v1.EventBatch
-	(*Change)(nil),          // 32: cairn.inspect.v1.Change
-	(*AccessRequest)(nil),   // 33: cairn.inspect.v1.AccessRequest
-	(*AccessAnswer)(nil),    // 34: cairn.inspect.v1.AccessAnswer
-	(*UserGrant)(nil),       // 35: cairn.inspect.v1.UserGrant
-	(*Grant)(nil),           // 36: cairn.inspect.v1.Grant
-	(*AuditRequest)(nil),    // 37: cairn.inspect.v1.AuditRequest
-	(*AuditPage)(nil),       // 38: cairn.inspect.v1.AuditPage
-	nil,                     // 39: cairn.inspect.v1.Finding.ValuesEntry
-	nil,                     // 40: cairn.inspect.v1.Happening.ValuesEntry
+	(Watcher_Delivery)(0),   // 1: cairn.inspect.v1.Watcher.Delivery
+	(*ClusterRequest)(nil),  // 2: cairn.inspect.v1.ClusterRequest
+	(*ClusterReport)(nil),   // 3: cairn.inspect.v1.ClusterReport
+	(*Reserves)(nil),        // 4: cairn.inspect.v1.Reserves
+	(*Joiner)(nil),          // 5: cairn.inspect.v1.Joiner
+	(*Member)(nil),          // 6: cairn.inspect.v1.Member
+	(*Series)(nil),          // 7: cairn.inspect.v1.Series
+	(*Timeline)(nil),        // 8: cairn.inspect.v1.Timeline
+	(*Finding)(nil),         // 9: cairn.inspect.v1.Finding
+	(*Happening)(nil),       // 10: cairn.inspect.v1.Happening
+	(*TreeRequest)(nil),     // 11: cairn.inspect.v1.TreeRequest
+	(*TreePage)(nil),        // 12: cairn.inspect.v1.TreePage
+	(*Child)(nil),           // 13: cairn.inspect.v1.Child
+	(*Rate)(nil),            // 14: cairn.inspect.v1.Rate
+	(*KeysRequest)(nil),     // 15: cairn.inspect.v1.KeysRequest
+	(*KeysPage)(nil),        // 16: cairn.inspect.v1.KeysPage
+	(*Row)(nil),             // 17: cairn.inspect.v1.Row
+	(*SearchRequest)(nil),   // 18: cairn.inspect.v1.SearchRequest
+	(*SearchBatch)(nil),     // 19: cairn.inspect.v1.SearchBatch
+	(*Hit)(nil),             // 20: cairn.inspect.v1.Hit
+	(*HistoryRequest)(nil),  // 21: cairn.inspect.v1.HistoryRequest
+	(*HistoryPage)(nil),     // 22: cairn.inspect.v1.HistoryPage
+	(*Version)(nil),         // 23: cairn.inspect.v1.Version
+	(*WatchersRequest)(nil), // 24: cairn.inspect.v1.WatchersRequest
+	(*WatchersPage)(nil),    // 25: cairn.inspect.v1.WatchersPage
+	(*Watcher)(nil),         // 26: cairn.inspect.v1.Watcher
+	(*LeasesRequest)(nil),   // 27: cairn.inspect.v1.LeasesRequest
+	(*LeasesPage)(nil),      // 28: cairn.inspect.v1.LeasesPage
+	(*Lease)(nil),           // 29: cairn.inspect.v1.Lease
+	(*EventsRequest)(nil),   // 30: cairn.inspect.v1.EventsRequest
+	(*Interval)(nil),        // 31: cairn.inspect.v1.Interval
+	(*EventBatch)(nil),      // 32: cairn.inspect.v1.EventBatch
+	(*Change)(nil),          // 33: cairn.inspect.v1.Change
+	(*AccessRequest)(nil),   // 34: cairn.inspect.v1.AccessRequest
+	(*AccessAnswer)(nil),    // 35: cairn.inspect.v1.AccessAnswer
+	(*UserGrant)(nil),       // 36: cairn.inspect.v1.UserGrant
+	(*Grant)(nil),           // 37: cairn.inspect.v1.Grant
+	(*AuditRequest)(nil),    // 38: cairn.inspect.v1.AuditRequest
+	(*AuditPage)(nil),       // 39: cairn.inspect.v1.AuditPage
+	nil,                     // 40: cairn.inspect.v1.Finding.ValuesEntry
+	nil,                     // 41: cairn.inspect.v1.Happening.ValuesEntry
 }
 var file_api_inspect_v1_inspect_proto_depIdxs = []int32{
-	5,  // 0: cairn.inspect.v1.ClusterReport.members:type_name -> cairn.inspect.v1.Member
-	8,  // 1: cairn.inspect.v1.ClusterReport.findings:type_name -> cairn.inspect.v1.Finding
-	9,  // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
-	7,  // 3: cairn.inspect.v1.ClusterReport.timelines:type_name -> cairn.inspect.v1.Timeline
-	3,  // 4: cairn.inspect.v1.ClusterReport.reserves:type_name -> cairn.inspect.v1.Reserves
-	4,  // 5: cairn.inspect.v1.Reserves.joiners:type_name -> cairn.inspect.v1.Joiner
-	6,  // 6: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
-	39, // 7: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
-	40, // 8: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
+	6,  // 0: cairn.inspect.v1.ClusterReport.members:type_name -> cairn.inspect.v1.Member
+	9,  // 1: cairn.inspect.v1.ClusterReport.findings:type_name -> cairn.inspect.v1.Finding
+	10, // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
+	8,  // 3: cairn.inspect.v1.ClusterReport.timelines:type_name -> cairn.inspect.v1.Timeline
+	4,  // 4: cairn.inspect.v1.ClusterReport.reserves:type_name -> cairn.inspect.v1.Reserves
+	5,  // 5: cairn.inspect.v1.Reserves.joiners:type_name -> cairn.inspect.v1.Joiner
+	7,  // 6: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
+	40, // 7: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
+	41, // 8: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
 	0,  // 9: cairn.inspect.v1.TreeRequest.order:type_name -> cairn.inspect.v1.Order
-	12, // 10: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
-	12, // 11: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
-	12, // 12: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
-	13, // 13: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
-	13, // 14: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
-	16, // 15: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
-	19, // 16: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
-	16, // 17: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
-	22, // 18: cairn.inspect.v1.HistoryRequest.of:type_name -> cairn.inspect.v1.Version
-	22, // 19: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
-	25, // 20: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
-	28, // 21: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
-	30, // 22: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
-	32, // 23: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
-	36, // 24: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
-	35, // 25: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
-	30, // 26: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
-	30, // 27: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
-	36, // 28: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
-	1,  // 29: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
-	10, // 30: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
-	14, // 31: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
-	17, // 32: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
-	20, // 33: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
-	23, // 34: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
-	26, // 35: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
-	29, // 36: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
-	33, // 37: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
-	37, // 38: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
-	2,  // 39: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
-	11, // 40: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
-	15, // 41: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
-	18, // 42: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
-	21, // 43: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
-	24, // 44: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
-	27, // 45: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
-	31, // 46: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
-	34, // 47: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
-	38, // 48: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
-	39, // [39:49] is the sub-list for method output_type
-	29, // [29:39] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	13, // 10: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
+	13, // 11: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
+	13, // 12: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
+	14, // 13: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
+	14, // 14: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
+	17, // 15: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
+	20, // 16: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
+	17, // 17: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
+	23, // 18: cairn.inspect.v1.HistoryRequest.of:type_name -> cairn.inspect.v1.Version
+	23, // 19: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
+	26, // 20: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
+	1,  // 21: cairn.inspect.v1.Watcher.delivery:type_name -> cairn.inspect.v1.Watcher.Delivery
+	29, // 22: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
+	31, // 23: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
+	33, // 24: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
+	37, // 25: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
+	36, // 26: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
+	31, // 27: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
+	31, // 28: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
+	37, // 29: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
+	2,  // 30: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
+	11, // 31: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
+	15, // 32: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
+	18, // 33: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
+	21, // 34: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
+	24, // 35: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
+	27, // 36: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
+	30, // 37: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
+	34, // 38: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
+	38, // 39: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
+	3,  // 40: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
+	12, // 41: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
+	16, // 42: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
+	19, // 43: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
+	22, // 44: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
+	25, // 45: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
+	28, // 46: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
+	32, // 47: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
+	35, // 48: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
+	39, // 49: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
+	40, // [40:50] is the sub-list for method output_type
+	30, // [30:40] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_api_inspect_v1_inspect_proto_init() }
@@ -3725,7 +3807,7 @@ func file_api_inspect_v1_inspect_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_inspect_v1_inspect_proto_rawDesc), len(file_api_inspect_v1_inspect_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,

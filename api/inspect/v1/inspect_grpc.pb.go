@@ -51,7 +51,7 @@ type InspectClient interface {
 	Search(ctx context.Context, in *SearchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SearchBatch], error)
 	// History returns the versions of a key that compaction has not removed, the newest first.
 	History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (*HistoryPage, error)
-	// Watchers returns who watches a range, on all members.
+	// Watchers returns the watchers whose ranges overlap a range, on all members.
 	Watchers(ctx context.Context, in *WatchersRequest, opts ...grpc.CallOption) (*WatchersPage, error)
 	// Leases returns leases with their keys. Without the role root: those whose keys the user may read.
 	Leases(ctx context.Context, in *LeasesRequest, opts ...grpc.CallOption) (*LeasesPage, error)
@@ -203,7 +203,7 @@ type InspectServer interface {
 	Search(*SearchRequest, grpc.ServerStreamingServer[SearchBatch]) error
 	// History returns the versions of a key that compaction has not removed, the newest first.
 	History(context.Context, *HistoryRequest) (*HistoryPage, error)
-	// Watchers returns who watches a range, on all members.
+	// Watchers returns the watchers whose ranges overlap a range, on all members.
 	Watchers(context.Context, *WatchersRequest) (*WatchersPage, error)
 	// Leases returns leases with their keys. Without the role root: those whose keys the user may read.
 	Leases(context.Context, *LeasesRequest) (*LeasesPage, error)

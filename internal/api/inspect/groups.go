@@ -30,7 +30,7 @@ func (s *Server) Locks(
 	ctx context.Context, q *inspectpb.GroupsRequest,
 ) (*inspectpb.GroupsPage, error) {
 	x := &groupSearch{ctx: ctx}
-	return s.groups(x, lockLayout{x}, q)
+	return s.groups(x, lockLayout{x}, electionPurpose, q)
 }
 
 // Services implements inspectpb.CoordinationServer.
@@ -38,11 +38,11 @@ func (s *Server) Services(
 	ctx context.Context, q *inspectpb.GroupsRequest,
 ) (*inspectpb.GroupsPage, error) {
 	x := &groupSearch{ctx: ctx}
-	return s.groups(x, &serviceLayout{groupSearch: x}, q)
+	return s.groups(x, &serviceLayout{x, q.Drained}, registryPurpose, q)
 }
 
 func (s *Server) groups(
-	x *groupSearch, layout groupLayout, q *inspectpb.GroupsRequest,
+	x *groupSearch, layout groupLayout, wanted purpose, q *inspectpb.GroupsRequest,
 ) (_ *inspectpb.GroupsPage, err error) {
 	x.limit = atMost(q.Limit, usualGroups, mostGroups)
 	if x.keyspace, err = s.readable(x.ctx, rangeOf(q.Key, q.RangeEnd)); err != nil {
@@ -52,6 +52,7 @@ func (s *Server) groups(
 	if x.err != nil {
 		return nil, x.err
 	}
+	s.askWitnesses(x.ctx, page, wanted)
 	var leased []*inspectpb.Participant
 	var ids []int64
 	for _, g := range page.Groups {
@@ -85,6 +86,7 @@ type groupSearch struct {
 	limit   int
 	names   []string // in order; at most one more than limit
 	more    bool
+	room    int // bytes that the response may still get
 	visited int
 	err     error
 	reads   valueReads
@@ -93,33 +95,32 @@ type groupSearch struct {
 }
 
 func (x *groupSearch) run(layout groupLayout) *inspectpb.GroupsPage {
-	x.eachLeased(x.keyspace, func(e mvcc.Entry) {
-		if name, ok := layout.nameOf(e); ok && x.wants(name) {
+	layout.eachName(func(name string) {
+		if x.wants(name) {
 			i, _ := slices.BinarySearch(x.names, name)
 			x.names = first(slices.Insert(x.names, i, name), x.limit+1)
 		}
 	})
 	x.reads = valueReads{}
 	page := &inspectpb.GroupsPage{Revision: x.kv.Rev()}
-	room := groupsPageBytes
+	x.room = groupsPageBytes
 	for i, name := range x.names {
-		if i == x.limit || room <= 0 || x.err != nil {
+		if i == x.limit || x.room <= 0 || x.err != nil {
 			x.more = true
 			break
 		}
 		oldest, count := oldestOf(layout, name)
-		if count == 0 {
-			continue // its values could not be read any more
-		}
 		g := &inspectpb.Group{Name: []byte(name), Count: count}
-		for ; len(oldest) > 0 && room > 0; oldest = oldest[1:] {
+		for ; len(oldest) > 0 && x.room > 0; oldest = oldest[1:] {
 			key, m := oldest[0].Key(), oldest[0].Meta()
-			room -= participantBytes + len(name) + len(key)
+			x.room -= participantBytes + len(name) + len(key)
 			g.Participants = append(g.Participants, &inspectpb.Participant{Key: []byte(key),
 				CreateRevision: m.CreateRevision, Lease: m.LeaseID})
 		}
 		layout.describe(g)
-		page.Groups = append(page.Groups, g)
+		if count > 0 || g.Drained != nil { // or else its values could not be read any more
+			page.Groups = append(page.Groups, g)
+		}
 	}
 	page.More = x.more
 	return page

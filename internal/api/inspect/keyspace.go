@@ -123,6 +123,16 @@ func (p parts) has(key string) bool {
 	return i >= 0 && p[i].Contains(key)
 }
 
+// shownPart returns the readable part of a watched range that has keys in common with asked.
+func (p parts) shownPart(watched, asked wire.Range) (_ wire.Range, visible bool) {
+	common := watched.Intersect(asked)
+	i := sort.Search(len(p), func(i int) bool { return p[i].Hi == "" || p[i].Hi > common.Lo })
+	if common.Empty() || i == len(p) || !p[i].Overlaps(common) {
+		return wire.Range{}, false
+	}
+	return p[i].Intersect(watched), true
+}
+
 // covers reports whether the caller may read the whole range.
 func (k *keyspace) covers(r wire.Range) bool {
 	i := sort.Search(len(k.parts), func(i int) bool { return k.parts[i].Lo > r.Lo }) - 1

@@ -1,8 +1,6 @@
 package inspect
 
 import (
-	"strings"
-
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -12,14 +10,17 @@ import (
 const (
 	// A value may be on the disk. So each of the counts in valueReads has this bound.
 	mostValues = 20_000
-	// largestValue is the size of the largest value that is read, in bytes.
-	largestValue = 16 << 10
+	// A larger value than usualValue counts as several reads.
+	usualValue = 16 << 10
+	// largestValue is the size of the largest value that is read. That of go-micro describes each
+	// method of the service.
+	largestValue = 256 << 10
 )
 
 // groupLayout says how keys form locks, or services.
 type groupLayout interface {
-	// nameOf returns the group of a key with a lease, if the key shows that there is one.
-	nameOf(e mvcc.Entry) (name string, ok bool)
+	// eachName calls fn for the name of each group, at least once.
+	eachName(fn func(string))
 	// each calls fn for the keys of a group.
 	each(name string, fn func(mvcc.Entry))
 	// describe sets states and values. The participants are in the order of their creation.
@@ -28,13 +29,21 @@ type groupLayout interface {
 
 type lockLayout struct{ *groupSearch }
 
+func (l lockLayout) eachName(fn func(string)) {
+	l.eachLeased(l.keyspace, func(e mvcc.Entry) {
+		if name, ok := l.nameOf(e); ok {
+			fn(name)
+		}
+	})
+}
+
 func (l lockLayout) nameOf(e mvcc.Entry) (string, bool) {
 	if name, ok := keylayout.QueueOf(e.Key(), e.LeaseID()); ok {
 		// A key without a value waits for the lock, also behind instances.
 		if name == l.lastService && name != "" && e.Meta().ValueSize > 0 || !l.wants(name) {
 			return "", false
 		}
-		if e.Meta().ValueSize > 0 && (!l.mayRead(&l.reads.likely) || l.addressOf(e) != "") {
+		if e.Meta().ValueSize > 0 && (!l.mayRead(&l.reads.likely, e) || l.addressOf(e) != "") {
 			l.lastService = name // an instance may have such a key, too
 			return "", false
 		}
@@ -47,7 +56,7 @@ func (l lockLayout) nameOf(e mvcc.Entry) (string, bool) {
 func (l lockLayout) each(name string, fn func(mvcc.Entry)) {
 	l.eachLeased(l.below(name), func(e mvcc.Entry) {
 		value := func() string {
-			if !l.mayRead(&l.reads.other) {
+			if !l.mayRead(&l.reads.other, e) {
 				return ""
 			}
 			return l.valueOf(e)
@@ -78,52 +87,18 @@ func (l lockLayout) describe(g *inspectpb.Group) {
 	}
 }
 
-type serviceLayout struct{ *groupSearch }
-
-func (l *serviceLayout) nameOf(e mvcc.Entry) (string, bool) {
-	if e.Meta().ValueSize < len(`{"Addr":"a"}`) {
-		return "", false
-	}
-	reads := &l.reads.other
-	if _, ok := keylayout.QueueOf(e.Key(), e.LeaseID()); ok || strings.Contains(e.Key(), ":") {
-		reads = &l.reads.likely
-	}
-	if !l.mayRead(reads) {
-		return "", false
-	}
-	return keylayout.ServiceOf(e.Key(), l.addressOf(e))
-}
-
-// each also finds instances without a lease, unless there are very many keys below the name.
-func (l *serviceLayout) each(name string, fn func(mvcc.Entry)) {
-	look := func(e mvcc.Entry) {
-		if service, ok := l.nameOf(e); ok && service == name {
-			fn(e)
-		}
-	}
-	if k := l.below(name); k.keys > mostValues {
-		l.eachLeased(k, look)
-	} else {
-		k.each("", func(e mvcc.Entry) bool { look(e); return l.goesOn() })
-	}
-}
-
-func (l *serviceLayout) describe(g *inspectpb.Group) {
-	for _, p := range g.Participants {
-		p.State = inspectpb.Participant_INSTANCE
-		p.Value = excerpt(l.addressOf(l.kv.Get(string(p.Key))), 0)
-	}
-}
-
 // valueReads counts the values that the search for names has read, and then that for their keys.
 type valueReads struct {
 	likely int // of keys that are named like instances
 	other  int
 }
 
-// mayRead counts one read, or notes that the response is incomplete.
-func (x *groupSearch) mayRead(reads *int) bool {
+// mayRead counts the read of a value, or notes that the response is incomplete.
+func (x *groupSearch) mayRead(reads *int, e mvcc.Entry) bool {
 	*reads++
+	if size := e.Meta().ValueSize; size <= largestValue {
+		*reads += size / usualValue
+	}
 	x.more = x.more || *reads > mostValues
 	return *reads <= mostValues
 }
@@ -138,6 +113,10 @@ func (x *groupSearch) valueOf(e mvcc.Entry) string {
 		return ""
 	}
 	return kv.Fields().Value
+}
+
+func (x *groupSearch) instanceOf(e mvcc.Entry) (keylayout.Instance, bool) {
+	return keylayout.InstanceOf(e.Key(), x.valueOf(e), e.LeaseID())
 }
 
 // addressOf returns the address in a value of package naming/endpoints, and "" for other values.

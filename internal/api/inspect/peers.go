@@ -50,6 +50,7 @@ var asked = map[string]interface {
 	reportQuestion.name:   reportQuestion,
 	authorsQuestion.name:  authorsQuestion,
 	watchersQuestion.name: watchersQuestion,
+	keyWatchQuestion.name: keyWatchQuestion,
 	leasesQuestion.name:   leasesQuestion,
 	leftQuestion.name:     leftQuestion,
 	ownersQuestion.name:   ownersQuestion,

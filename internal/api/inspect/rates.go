@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -174,6 +175,33 @@ func (q *ratesOf) rowOf(key string) int {
 	return -1
 }
 
+// keysOf returns the keys of a row.
+func (q *ratesOf) keysOf(row []byte) wire.Range {
+	if bytes.HasSuffix(row, q.Separator) {
+		return wire.Prefix(string(row))
+	}
+	return wire.One(string(row))
+}
+
+// firstRowFrom returns the index of the row of a key, or else of the next row.
+func (q *ratesOf) firstRowFrom(key string) int {
+	if i := q.rowOf(key); i >= 0 {
+		return i
+	}
+	return sort.Search(len(q.Rows), func(i int) bool { return string(q.Rows[i]) > key })
+}
+
+// watchedRanges counts the watchers of each range that overlaps r.
+func (s *Server) watchedRanges(r wire.Range) map[wire.Range]int64 {
+	ranges, seen := map[wire.Range]int64{}, 0
+	s.member.Hub().Watchers(r, func(i watch.Info) bool {
+		ranges[i.Range]++
+		seen++
+		return seen < maxWatched
+	})
+	return ranges
+}
+
 // rates groups the samples of this member.
 func (s *Server) rates(q *ratesOf) *rates {
 	out := &rates{Rows: make([]usage, len(q.Rows))}
@@ -212,14 +240,27 @@ func (s *Server) rates(q *ratesOf) *rates {
 			}
 		}
 	}
-	watched := 0
-	s.member.Hub().Watchers(wire.Prefix(prefix), func(i watch.Info) bool {
-		if readable.covers(i.Range) {
-			use(i.Range.Lo, func(u *usage) { u.Watchers++ })
+	watched := s.watchedRanges(wire.Prefix(prefix))
+	for r := range watched { // a child that is only watched gets a row, too
+		use(r.Lo, func(*usage) {})
+	}
+	for r, n := range watched {
+		count := func(u *usage, keys wire.Range) {
+			if _, visible := readable.shownPart(r, keys); visible {
+				u.Watchers += n
+			}
 		}
-		watched++
-		return watched < maxWatched
-	})
+		count(&out.Total, wire.Prefix(prefix))
+		for i := q.firstRowFrom(r.Lo); i < len(q.Rows) && r.Overlaps(q.keysOf(q.Rows[i])); i++ {
+			count(&out.Rows[i], q.keysOf(q.Rows[i]))
+		}
+		if !strings.HasPrefix(r.Lo, prefix) {
+			continue
+		}
+		if name, _ := childName(prefix, separator, r.Lo); more[name] != nil {
+			count(more[name], q.keysOf(more[name].Name))
+		}
+	}
 	for _, u := range more {
 		out.More = append(out.More, *u)
 	}

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +34,10 @@ type groupListing struct {
 		...grpc.CallOption) (*inspectpb.GroupsPage, error)
 	titles string // of the name and of cells
 	cells  func(*inspectpb.Participant) string
+	// The columns of details come last, because scripts count the others.
+	detailTitles string
+	details      func(*inspectpb.Participant) string
+	ambiguous    string // what else a group may be
 }
 
 var (
@@ -42,13 +48,27 @@ var (
 			return fmt.Sprintf("%s\t%s\t%d", strings.ToLower(p.State.String()),
 				cmp.Or(words.Shown(p.Value), "-"), p.CreateRevision)
 		},
+		details:   func(*inspectpb.Participant) string { return "" },
+		ambiguous: "a service",
 	}
 	serviceListing = groupListing{
 		name: "services", short: "Lists services and their instances",
 		ask: inspectpb.CoordinationClient.Services, titles: "SERVICE\tADDRESS",
-		cells: func(p *inspectpb.Participant) string { return words.Shown(p.Value) },
+		cells: func(p *inspectpb.Participant) string {
+			return words.Shown(cmp.Or(strings.Join(p.Addresses, ","), p.Value))
+		},
+		detailTitles: "\tLAYOUT\tMETADATA", details: instanceDetails,
+		ambiguous: "an election",
 	}
 )
+
+func instanceDetails(p *inspectpb.Participant) string {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(p.Metadata)) {
+		pairs = append(pairs, words.Shown(name+"="+p.Metadata[name]))
+	}
+	return "\t" + cmp.Or(words.Shown(p.Layout), "-") + "\t" + cmp.Or(strings.Join(pairs, " "), "-")
+}
 
 func (l groupListing) command(a *app) *cobra.Command {
 	return &cobra.Command{
@@ -58,7 +78,7 @@ func (l groupListing) command(a *app) *cobra.Command {
 			if len(args) > 1 {
 				return etcdctl.BadArgs("name at most one prefix")
 			}
-			q := &inspectpb.GroupsRequest{Limit: mostGroups}
+			q := &inspectpb.GroupsRequest{Limit: mostGroups, Drained: true}
 			if len(args) == 1 && args[0] != "" {
 				q.Key, q.RangeEnd = []byte(args[0]), []byte(client.GetPrefixRangeEnd(args[0]))
 			}
@@ -87,7 +107,18 @@ func (l groupListing) run(a *app, cmd *cobra.Command, q *inspectpb.GroupsRequest
 	if err != nil {
 		return err
 	}
+	defer noteDrained(a, page)
 	return a.print(view{json: json.RawMessage(encoded), simple: func(t *text) { l.print(t, page) }})
+}
+
+// noteDrained keeps drained addresses out of standard output: scripts wait until they are gone.
+func noteDrained(a *app, page *inspectpb.GroupsPage) {
+	for _, g := range page.Groups {
+		for _, p := range g.Drained {
+			a.note("%s of %s is drained. To restore it, delete the key %s", words.Shown(p.Value),
+				words.Shown(string(g.Name)), words.Shown(string(p.Key)))
+		}
+	}
 }
 
 func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
@@ -95,7 +126,7 @@ func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
 	if len(page.Groups) == 0 {
 		notes.line("No %s were found.", l.name)
 	} else {
-		rows.line("%s\tLEASE\tTIME LEFT\tRENEWED BY", l.titles)
+		rows.line("%s\tLEASE\tTIME LEFT\tRENEWED BY%s", l.titles, l.detailTitles)
 	}
 	for _, g := range page.Groups {
 		name := words.Shown(string(g.Name))
@@ -106,7 +137,12 @@ func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
 					(time.Duration(p.Left) * time.Millisecond).Round(time.Second),
 					time.Duration(p.Ttl)*time.Second)
 			}
-			rows.line("%s\t%s\t%s\t%s", name, l.cells(p), lease, cmp.Or(words.Shown(p.Owner), "-"))
+			rows.line("%s\t%s\t%s\t%s%s", name, l.cells(p), lease,
+				cmp.Or(words.Shown(p.Owner), "-"), l.details(p))
+		}
+		if g.Ambiguous {
+			notes.line("%s may be %s: its keys fit both an election and a service.", name,
+				l.ambiguous)
 		}
 		if rest := g.Count - int64(len(g.Participants)); rest > 0 {
 			notes.line("%s has %s.", name, words.Counted(rest, "more key"))

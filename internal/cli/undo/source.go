@@ -11,6 +11,7 @@ import (
 	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // clusterOf returns the present for the planner.
@@ -77,10 +78,24 @@ func (s source) watchedSinceTheMoment(ctx context.Context, root kube.Root) bool 
 	prefix := root.Key(kube.Namespaces, "")
 	watchers, _ := inspect.Watchers(ctx, &inspectpb.WatchersRequest{Key: []byte(prefix),
 		RangeEnd: []byte(client.GetPrefixRangeEnd(prefix))})
+	keepWithin(watchers, prefix)
 	moment, _ := inspect.History(ctx, &inspectpb.HistoryRequest{Key: []byte(prefix),
 		Of: []*inspectpb.Version{{Revision: s.moment.Revision}}})
 	return len(moment.GetVersions()) == 1 && moment.Versions[0].Revision == s.moment.Revision &&
 		allBefore(watchers, moment.Versions[0].Time)
+}
+
+// keepWithin removes the watchers that reach beyond a prefix. They belong to no API server.
+func keepWithin(page *inspectpb.WatchersPage, prefix string) {
+	if page == nil {
+		return
+	}
+	listed := len(page.Watchers)
+	page.Watchers = slices.DeleteFunc(page.Watchers, func(w *inspectpb.Watcher) bool {
+		watched := wire.ParseRange(w.Key, w.RangeEnd)
+		return watched.Intersect(wire.Prefix(prefix)) != watched
+	})
+	page.Count -= int64(listed - len(page.Watchers))
 }
 
 // allBefore reports whether there are watchers, and all have begun by a time in milliseconds.
