@@ -33,7 +33,7 @@ func AddCommands(s *etcdctl.Session) {
 	if len(s.Short) > 0 {
 		s.Add("", undo.Command(shared), past.HistoryCommand(shared), kubecmd.Command(shared))
 		s.Add("", dump.Command(shared), dump.LoadCommand(shared))
-		s.Add("", lockListing.command(a), serviceListing.command(a))
+		s.Add("", lockListing.command(a), serviceListing.command(a), a.listCommand())
 	}
 }
 
