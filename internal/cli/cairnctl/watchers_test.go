@@ -1,0 +1,60 @@
+//go:build long
+
+package cairnctl
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/test/clitest"
+	"github.com/cairn-kv/cairn/test/testtime"
+)
+
+func watchersOf(t *testing.T, c *client.Client, key string) (lines []string) {
+	page, err := inspectpb.NewInspectClient(c.ActiveConnection()).Watchers(t.Context(),
+		&inspectpb.WatchersRequest{Key: []byte(key)})
+	require.NoError(t, err)
+	require.Len(t, page.Watchers, int(page.Count))
+	for _, w := range page.Watchers {
+		lines = append(lines, fmt.Sprintf("%s..%s %v client=%t", w.Key, w.RangeEnd, w.Delivery,
+			w.Address != ""))
+	}
+	return lines
+}
+
+func TestTheWatchersOfAKeyAreAllThatOverlapIt(t *testing.T) {
+	m := clitest.Start(t, AddCommands)
+	watchKey(m, "config/", client.WithPrefix())
+	watchKey(m, "a", client.WithRange("x"), client.WithFilterPut())
+	watchKey(m, "config/other")
+	m.Put(0, "config/shop/tax", "1", "config/other", "1")
+	watchKey(m, "config/shop/tax")
+	testtime.Until(t, "the change is sent", func() bool {
+		return !strings.Contains(fmt.Sprint(watchersOf(t, m.Client, "config/shop/tax")), "PENDING")
+	})
+	require.ElementsMatch(t, []string{"a..x FILTERED client=true", "config/..config0 SENT client=true",
+		"config/shop/tax.. BEGAN_LATER client=true"}, watchersOf(t, m.Client, "config/shop/tax"))
+
+	tree, err := inspectpb.NewInspectClient(m.ActiveConnection()).Tree(t.Context(),
+		&inspectpb.TreeRequest{Prefix: []byte("config/")})
+	require.NoError(t, err)
+	require.EqualValues(t, 4, tree.Total.Watchers)
+	require.Len(t, tree.Children, 2)
+	for _, child := range tree.Children {
+		require.EqualValues(t, 3, child.Watchers, string(child.Name))
+	}
+
+	allowOnly(m, "read config/shop/ --prefix")
+	ann, err := client.New(client.Config{Endpoints: m.Endpoints(), Username: "ann", Password: "a"})
+	require.NoError(t, err)
+	defer func() { _ = ann.Close() }()
+	<-ann.Watch(t.Context(), "config/shop/new", client.WithCreatedNotify())
+	require.ElementsMatch(t, []string{"config/shop/..config/shop0 UNKNOWN client=false",
+		"config/shop/..config/shop0 UNKNOWN client=false", "config/shop/new.. UNKNOWN client=true"},
+		watchersOf(t, ann, "config/shop/new"))
+}
