@@ -2,9 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/base/logging"
@@ -16,11 +20,28 @@ import (
 // too: test tools start etcd on one.
 func readOptions(args []string) (*flags.Options, error) {
 	opts, err := flags.Parse(args, os.Environ(), os.Stdout)
-	asEtcd := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe") == "etcd"
-	if asEtcd && opts.Config.LogFormat == "" {
+	if isEtcd(os.Args[0]) && opts.Config.LogFormat == "" {
 		opts.Config.LogFormat = config.LogFormatJSON
 	}
 	return opts, err
+}
+
+// isEtcd reports whether the program was called by etcd's name.
+func isEtcd(arg0 string) bool { return strings.TrimSuffix(filepath.Base(arg0), ".exe") == "etcd" }
+
+// failureText is the last message of a server for a person.
+func failureText(what string, cause error) string {
+	text := fmt.Sprintf("cairn: %s: %s\n", what, strings.TrimPrefix(cause.Error(), "cairn: "))
+	listen, _ := errors.AsType[*net.OpError](cause)
+	if listen == nil || !errors.Is(listen, syscall.EADDRINUSE) {
+		return text
+	}
+	if address, ok := listen.Addr.(*net.TCPAddr); ok {
+		text += fmt.Sprintf("Another process has the port, often an etcd that the system has "+
+			"started. `ss -ltnp 'sport = :%d'` names it.\nStop it, or choose other ports with "+
+			"--listen-client-urls and --listen-peer-urls.\n", address.Port)
+	}
+	return text
 }
 
 // reportFailure says why a server ends: in the log for scripts, and as plain text for people.

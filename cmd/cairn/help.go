@@ -8,13 +8,14 @@ import (
 const helpText = `cairn is a distributed key-value store. It serves etcd's v3 and v2 APIs.
 
 Start a server
-  cairn                  the only one, or a member of a cluster: 'cairn --help' lists the flags
+  cairn                  the only one, or a member of a cluster: 'cairn start --help' lists the flags
   cairn dev              a cluster of three members on this machine, for development
   cairn cluster new DIR  write all files of a cluster with TLS and users; 'cairn cluster' has more
 
 Read and write
-  cairn put KEY VALUE    write a key
+  cairn put KEY VALUE    write a key; with --ttl 30s, one that expires
   cairn get KEY          read a key; with --prefix, all keys that begin with KEY
+  cairn ls PREFIX        list one level of keys
   cairn del KEY          delete a key
   cairn watch KEY        show each change
   cairn browse           look at keys, values and their history on the whole terminal
@@ -26,7 +27,7 @@ Read and write
 
 Undo and copy
   cairn history KEY      list the changes of a key; with --prefix, of all keys that begin with KEY
-  cairn undo PREFIX      bring back deleted keys, after a preview. It also reads a snapshot, and works with etcd
+  cairn undo PREFIX      take back the last deletion, after a preview. It also reads a snapshot, and works with etcd
   cairn kube             get, history and undo for objects of Kubernetes, with the names of kubectl
   cairn dump PREFIX      write keys to standard output
   cairn load FILE        write the keys of such a file into the cluster

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log"
 	"log/slog"
@@ -48,7 +47,7 @@ func onlyJSON(cfg cairn.Config) bool {
 // tellPerson repeats as plain text why the server ends: the reason can have commands to paste.
 func tellPerson(cfg cairn.Config, what string, cause error) {
 	if !onlyJSON(cfg) {
-		logging.Tell(os.Stderr, fmt.Sprintf("cairn: %s: %v\n", what, cause))
+		logging.Tell(os.Stderr, failureText(what, cause))
 	}
 }
 

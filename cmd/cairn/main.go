@@ -43,11 +43,22 @@ func run(args []string) int {
 	if len(args) > 1 && !strings.HasPrefix(args[1], "-") {
 		return runCommand(args[1:], os.Stdout, os.Stderr)
 	}
+	if asksForOverview(args) {
+		printHelp(os.Stdout)
+		return 0
+	}
 	if asksForVersion(args[1:], os.Environ()) {
 		printVersion(os.Stdout)
 		return 0
 	}
 	return member(args[1:])
+}
+
+// asksForOverview reports whether a line has nothing but the flag for help. As etcd, that lists the
+// flags of the server.
+func asksForOverview(args []string) bool {
+	return !isEtcd(args[0]) && len(args) == 2 &&
+		slices.Contains([]string{"--help", "-help", "-h"}, args[1])
 }
 
 // help runs the command help: "help ctl put" is "ctl put --help".
@@ -120,7 +131,7 @@ func member(args []string) int {
 		return 0
 	case errors.As(err, &usage):
 		logFatal(cairn.Config(opts.Config), "failed to verify flags", err)
-		fmt.Fprintf(os.Stderr, "cairn: %v\nRun 'cairn --help' for the flags.\n", err)
+		fmt.Fprintf(os.Stderr, "cairn: %v\nRun 'cairn start --help' for the flags.\n", err)
 		suggestCorrection(args, os.Stderr)
 		return 2
 	case err == nil:

@@ -11,7 +11,7 @@ import (
 // synonyms are the commands for words that people know from other tools.
 var synonyms = map[string]string{
 	"delete": "del KEY", "remove": "del KEY", "kv": "get KEY",
-	"list": "get PREFIX --prefix --keys-only", "keys": "get PREFIX --prefix --keys-only",
+	"list": "ls PREFIX", "keys": "get PREFIX --prefix --keys-only",
 	"health": "endpoint health --cluster", "members": "member list", "info": "status",
 	"init": "cluster new DIR", "import": "load FILE",
 }

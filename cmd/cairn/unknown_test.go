@@ -16,7 +16,7 @@ func TestUnknownCommandsAreExplained(t *testing.T) {
 		"serve":  `"cairn" without a command starts a server.`,
 		"delete": "cairn del KEY",
 		"ui":     "/ui/",
-		"list":   "--keys-only",
+		"list":   "cairn ls PREFIX",
 		"xyzzy":  `Run "cairn help"`,
 	} {
 		var out bytes.Buffer

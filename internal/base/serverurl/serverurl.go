@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,12 +21,23 @@ func Parse(s string) ([]url.URL, error) { return parse(s, true) }
 // check ports and names of sockets.
 func ParseAdvertised(s string) ([]url.URL, error) { return parse(s, false) }
 
+// hostAndPort matches an address without a scheme.
+var hostAndPort = regexp.MustCompile(`^([\w.-]*|\[[^\]]+\]):\d+$`)
+
+// adviseScheme keeps the text of an error, which is etcd's, and adds the next step.
+func adviseScheme(err error, text string) error {
+	if address := strings.TrimSpace(text); hostAndPort.MatchString(address) {
+		return fmt.Errorf("%w: write http://%s", err, address)
+	}
+	return err
+}
+
 func parse(s string, strict bool) ([]url.URL, error) {
 	var out []url.URL
 	for _, part := range strings.Split(s, ",") {
 		u, err := url.Parse(strings.TrimSpace(part))
 		if err != nil {
-			return nil, err
+			return nil, adviseScheme(err, part)
 		}
 		switch u.Scheme {
 		case "http", "https":
@@ -42,7 +54,8 @@ func parse(s string, strict bool) ([]url.URL, error) {
 				return nil, fmt.Errorf("URL has no socket name: %s", part)
 			}
 		default:
-			return nil, fmt.Errorf("URL scheme must be http, https, unix, or unixs: %s", part)
+			err := fmt.Errorf("URL scheme must be http, https, unix, or unixs: %s", part)
+			return nil, adviseScheme(err, part)
 		}
 		if !slices.ContainsFunc(out, func(o url.URL) bool { return o.String() == u.String() }) {
 			out = append(out, *u)

@@ -128,6 +128,9 @@ func (a *app) report(err error) int {
 			return code
 		}
 	}
+	if code == exitBadConnection { // the cause and the remedy matter more than gRPC's text
+		a.diagnoseAfter(err)
+	}
 	defer a.diagnoseAfter(err)
 	text := WithReason(a.client, err).Error()
 	if rest, ok := strings.CutPrefix(text, strings.Join(a.Short, " ")); ok && len(a.Short) > 1 {

@@ -36,6 +36,9 @@ func (a *app) leaseGrant() *cobra.Command {
 				return badArgs("lease grant command needs TTL argument")
 			}
 			ttl, err := strconv.ParseInt(args[0], 10, 64)
+			if seconds, isDuration := parseTTL(args[0]); err != nil && isDuration {
+				return badArgs("bad TTL (%w): give seconds: %d", err, seconds)
+			}
 			if err != nil {
 				return badArgs("bad TTL (%w)", err)
 			}

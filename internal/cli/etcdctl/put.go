@@ -71,9 +71,12 @@ func (o *putOptions) parse(args []string, stdin io.Reader, stderr io.Writer) (cl
 	if err != nil {
 		return client.Op{}, badArgs("bad lease ID (%w), expecting ID in Hex", err)
 	}
-	var opts []client.OpOption
-	if id != 0 {
-		opts = append(opts, client.WithLease(client.LeaseID(id)))
+	return client.OpPut(key, value, o.clientOptions(client.LeaseID(id))...), nil
+}
+
+func (o *putOptions) clientOptions(lease client.LeaseID) (opts []client.OpOption) {
+	if lease != 0 {
+		opts = append(opts, client.WithLease(lease))
 	}
 	if o.prevKV {
 		opts = append(opts, client.WithPrevKV())
@@ -84,11 +87,12 @@ func (o *putOptions) parse(args []string, stdin io.Reader, stderr io.Writer) (cl
 	if o.ignoreLease {
 		opts = append(opts, client.WithIgnoreLease())
 	}
-	return client.OpPut(key, value, opts...), nil
+	return opts
 }
 
 func (a *app) putCommand() *cobra.Command {
 	var o putOptions
+	var ttl string
 	cmd := &cobra.Command{
 		Use:   "put [options] <key> <value> (<value> can also be given from stdin)",
 		Short: "Puts the given key into the store",
@@ -102,6 +106,9 @@ Without a value, all of stdin is the value, the last newline included:
 
   printf %s "$value" | etcdctl put key`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("ttl") {
+				return a.putWithTTL(cmd, o, args, ttl)
+			}
 			op, err := o.parse(args, a.Stdin, a.Stderr)
 			if err != nil {
 				return err
@@ -121,5 +128,9 @@ Without a value, all of stdin is the value, the last newline included:
 		},
 	}
 	o.addTo(cmd.Flags())
+	if len(a.Short) > 0 {
+		cmd.Flags().StringVar(&ttl, "ttl", "",
+			"delete the key after this `time`, such as 30s. It gets a lease of its own")
+	}
 	return cmd
 }

@@ -70,7 +70,14 @@ func (s *Session) ListedSpares(cfg *client.Config) ([]string, time.Duration) {
 // only member that runs.
 func (a *app) connectToAny(cfg client.Config) (*client.Client, error) {
 	cfg.Endpoints = slices.Concat(cfg.Endpoints, a.listedSpares(cfg.Endpoints))
-	return a.connect(cfg)
+	if err := a.checkPorts(cfg.Endpoints); err != nil {
+		return nil, err
+	}
+	c, err := a.connect(cfg)
+	if err == nil {
+		go a.diagnoseFirstFailure(c)
+	}
+	return c, err
 }
 
 // WithFormerSpares returns the endpoints, and the spares of admin.env that have become members.

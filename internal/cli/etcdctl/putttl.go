@@ -1,0 +1,105 @@
+package etcdctl
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+)
+
+// This file has `cairn put --ttl`. etcd's put has no such flag, so etcdctl has none either.
+
+const ttlAdvice = "Use `cairn put KEY VALUE --ttl 30s`, " +
+	"or create a lease with `lease grant 30` and give its ID to --lease.\n"
+
+// parseTTL returns the seconds of a text such as 30, 30s or 2h.
+func parseTTL(text string) (seconds int64, ok bool) {
+	if seconds, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return seconds, seconds > 0
+	}
+	d, err := time.ParseDuration(text)
+	return int64(d / time.Second), err == nil && d > 0 && d%time.Second == 0
+}
+
+// putWithTTL writes a key with a lease of its own.
+func (a *app) putWithTTL(cmd *cobra.Command, o putOptions, args []string, ttl string) error {
+	seconds, ok := parseTTL(ttl)
+	if !ok {
+		return badArgs("--ttl takes whole seconds, such as 30, 30s or 2h, and got %q", ttl)
+	}
+	if cmd.Flags().Changed("lease") || o.ignoreLease {
+		return badArgs("--ttl creates a lease: leave out --lease and --ignore-lease")
+	}
+	op, err := o.parse(args, a.Stdin, a.Stderr)
+	if err != nil {
+		return err
+	}
+	out, c, err := a.session(cmd, kvFormats)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+
+	ctx, cancel := a.timed(cmd)
+	defer cancel()
+	ctx, stop := a.interruptible(ctx) // the lease must go after Ctrl-C, too
+	defer stop()
+	lease, err := c.Grant(ctx, seconds)
+	if err != nil {
+		return fmt.Errorf("failed to grant lease (%w)", err)
+	}
+	resp, err := c.Put(ctx, string(op.KeyBytes()), string(op.ValueBytes()),
+		o.clientOptions(lease.ID)...)
+	if err != nil {
+		return errors.Join(err, a.revokeUnused(cmd, c, lease))
+	}
+	return out.print(leasedPutView(resp, lease))
+}
+
+// revokeUnused ends the lease of a failed put. If that put has only timed out, it may have happened
+// or may still happen. Then the key keeps its lease, because a revocation would delete it.
+func (a *app) revokeUnused(
+	cmd *cobra.Command, c *client.Client, lease *client.LeaseGrantResponse,
+) error {
+	ctx, cancel := a.timed(cmd)
+	defer cancel()
+	state, err := c.TimeToLive(ctx, lease.ID, client.WithAttachedKeys())
+	if err == nil && len(state.Keys) > 0 {
+		return fmt.Errorf("the key was written all the same, with lease %016x", int64(lease.ID))
+	}
+	if err == nil {
+		_, err = c.Revoke(ctx, lease.ID)
+	}
+	if err == nil || errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		return nil
+	}
+	return fmt.Errorf("lease %016x was not revoked (%v). It expires after %d s", int64(lease.ID),
+		err, lease.TTL)
+}
+
+// leasedPutView adds the lease to each format that has room for it.
+func leasedPutView(resp *client.PutResponse, lease *client.LeaseGrantResponse) view {
+	put := putView(resp)
+	v := put
+	v.simple = func(t *text) {
+		put.simple(t)
+		t.line("lease %016x granted with TTL(%ds)", int64(lease.ID), lease.TTL)
+	}
+	v.fields = func(t *text) {
+		put.fields(t)
+		t.leaseID("ID", int64(lease.ID))
+		t.field("TTL", lease.TTL)
+	}
+	v.json = struct {
+		*pb.PutResponse
+		ID  client.LeaseID
+		TTL int64
+	}{(*pb.PutResponse)(resp), lease.ID, lease.TTL}
+	return v
+}
