@@ -143,9 +143,9 @@ func LoadCommand(a *command.App) *cobra.Command {
 		Use:   "load FILE",
 		Short: "Writes the keys of a file into the cluster",
 		Long: `Writes the keys of a file into the cluster. The file comes from "cairn dump", from
-the console's export, from "get -w json", or from "consul kv export". It may be
-compressed with gzip, or joined from several files. The name - stands for
-standard input.
+the console's export, from "get -w json", or from "consul kv export". Or it is
+flat, in plain text: {"KEY": "VALUE", ...}. It may be compressed with gzip, or
+joined from several files. The name - stands for standard input.
 
 The command checks the whole file before it writes. Keys that exist stay as they
 are. A large load is not atomic, and can be run again.`,
@@ -180,7 +180,8 @@ are. A large load is not atomic, and can be run again.`,
 	f.BoolVar(&o.skipLeased, "skip-leased", false, "leave out keys that had a lease, such as locks")
 	f.BoolVar(&o.partial, "partial", false, "accept a dump without its last line, and do not warn of it")
 	f.StringVar(&o.encoding, "encoding", "",
-		"base64 or text, for all keys and values of a file that does not tell")
+		"base64 or text, for all keys and values of a file that does not tell; in a flat file, "+
+			"for the values")
 	return cmd
 }
 

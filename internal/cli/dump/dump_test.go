@@ -95,6 +95,7 @@ func FuzzReadDump(f *testing.F) {
 	f.Add([]byte(dumpOf("a", "b", "c", "")))
 	f.Add([]byte(`{"header":{},"kvs":[{"key":"YQ==","lease":7}],"more":true}`))
 	f.Add([]byte("\ufeff" + `[[{"key":"a\\","flags":0,"value":"true"}]]`))
+	f.Add([]byte(`{"a/b": "true", "c": "\u00e9"} {"d": "MQ=="}`))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		whole, err := rewrite(bytes.NewReader(file))
 		pieces, errOfPieces := rewrite(iotest.OneByteReader(bytes.NewReader(file)))

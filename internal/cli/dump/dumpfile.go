@@ -38,8 +38,8 @@ type unvalued struct {
 	err   error // the first one of mayEmpty
 }
 
-// dumpReader reads a sequence of JSON values: records, range responses, and lists of both. It holds
-// one record at a time, because a response is one line of any length.
+// dumpReader reads a sequence of JSON values: records, range responses, lists of both, and flat
+// objects. It holds one record at a time, because a response is one line of any length.
 type dumpReader struct {
 	loadOptions
 	// each gets the keys. They count only if read returns no error.
@@ -55,6 +55,8 @@ type dumpReader struct {
 	unused int  // bytes that it has got since the last record
 	inLine bool // the last line that it has got has no end
 	atLast bool // the latest record has ended a dump
+
+	lastFlat map[string]string // the latest flat object
 }
 
 func (r *dumpReader) read(file io.Reader) (err error) {
@@ -109,8 +111,8 @@ func (r *dumpReader) Read(p []byte) (int, error) {
 
 func explainSyntax(err error) error {
 	if _, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("%w: %w. YAML, CSV and the plain output of `get` do not load",
-			err, errNoDump)
+		return fmt.Errorf(`%w: %w, or a flat {"KEY":"VALUE"}. `+
+			"YAML, CSV and the plain output of `get` do not load", err, errNoDump)
 	}
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		return errors.New("the file ends in the middle: copy or dump it again")
@@ -155,34 +157,53 @@ type dumpObject struct {
 // object reads an object after its "{".
 func (r *dumpReader) object(depth int) error {
 	var o dumpObject
+	var fields []jsonField
 	for r.json.More() {
 		token, err := r.json.Token()
 		if err != nil {
 			return err
 		}
 		name, _ := token.(string)
-		if name = strings.ToLower(name); name == "kvs" {
+		if strings.EqualFold(name, "kvs") {
 			o.response = true
 			err = r.responseKeys(depth + 1)
 		} else {
-			err = r.field(&o, name)
+			fields = append(fields, jsonField{name: name})
+			err = r.json.Decode(&fields[len(fields)-1].raw)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	r.unused = 0
-	switch _, err := r.json.Token(); {
-	case err != nil || o.response && o.key == nil:
+	if _, err := r.json.Token(); err != nil {
 		return err
+	}
+	if depth == 0 && !o.response && r.unended == 0 && isFlat(fields) {
+		return r.flat(fields)
+	}
+	if err := checkNotFlat(fields); err != nil {
+		return err
+	}
+	for _, f := range fields {
+		if err := r.field(&o, strings.ToLower(f.name), f.raw); err != nil {
+			return err
+		}
+	}
+	switch {
+	case o.response && o.key == nil:
+		return nil
 	case o.v2 && !o.consul && r.encoding == "":
 		return fmt.Errorf("%w. For a flat list of keys and values, add --encoding text", errV2Listing)
+	case o.key == nil && o.value != nil && o.unknown != "":
+		return fmt.Errorf("the key is missing: %w. Note that %w", errNoDump, errMayBeFlat)
 	case o.key == nil && o.unknown != "":
 		return errTree
 	case o.key == nil || *o.key == "":
 		return fmt.Errorf("the key is missing: %w", errNoDump)
 	case o.value == nil && o.unknown != "": // perhaps "value" is misspelled
-		return fmt.Errorf("unknown field %.40q: %w", o.unknown, errNoDump)
+		return fmt.Errorf("unknown field %.40q: %w. Note that %w", o.unknown, errNoDump,
+			errMayBeFlat)
 	}
 	return r.record(&o)
 }
@@ -202,11 +223,7 @@ func (r *dumpReader) responseKeys(depth int) error {
 	return err
 }
 
-func (r *dumpReader) field(o *dumpObject, name string) error {
-	var raw json.RawMessage
-	if err := r.json.Decode(&raw); err != nil {
-		return err
-	}
+func (r *dumpReader) field(o *dumpObject, name string, raw json.RawMessage) error {
 	switch name {
 	case "key":
 		return decodeString(name, raw, &o.key)

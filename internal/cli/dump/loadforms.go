@@ -38,7 +38,7 @@ var (
 	errV2Listing = errors.New("this is a listing of the v2 API: " +
 		"`cairn migrate-v2` copies such keys from their cluster")
 	errTree = errors.New("the key is missing. If this is a tree of names, as etcdtool exports " +
-		`it, convert it to lines of {"key":"TEXT","value":"TEXT"}, and add --encoding text`)
+		`it, make it flat: {"app/name": "VALUE"}. If a value is JSON, write it as a string`)
 )
 
 // otherResponses have keys in a field of this name, but are no list of the keys of the v3 API.
