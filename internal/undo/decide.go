@@ -66,12 +66,19 @@ func roleOf(kv *client.KeyValue) Reason {
 	_, inQueue := keylayout.QueueOf(string(kv.Key), kv.Lease)
 	_, _, inReadWriteLock := keylayout.ReadWriteLockOf(string(kv.Key))
 	switch {
-	case keylayout.AddressOf(string(kv.Value)) != "":
+	case keylayout.AddressOf(string(kv.Value)) != "", inQueue && isOfGoZero(kv):
 		return Instance
 	case inQueue || inReadWriteLock:
 		return Lock
 	}
 	return ""
+}
+
+// isOfGoZero only chooses the word for a key that is left alone anyway. The instances of the other
+// frameworks count as ordinary keys: an undo brings them back while their leases live.
+func isOfGoZero(kv *client.KeyValue) bool {
+	in, _ := keylayout.InstanceOf(string(kv.Key), string(kv.Value), kv.Lease)
+	return in.Layout == keylayout.GoZero
 }
 
 // difference is all that the decision for one key depends on.

@@ -34,10 +34,15 @@ func eachReverted(
 		return cmp.Or(bulk.ByKey(a, b), cmp.Compare(a.Seen, b.Seen))
 	}}
 	defer changes.Close()
+	var ordinary Revisions           // the chosen ones with a key that is no lock or instance
 	overwritten := map[string]bool{} // objects of Kubernetes
 	err := source.Changes(ctx, choice.Range, func(c Change) error {
 		if c.Revision < choice.Revisions.First() || !choice.has(c.Kv.Key) {
 			return nil
+		}
+		if c.Revision > ordinary.Last() && choice.Revisions.Has(c.Revision) &&
+			cmp.Or(roleOf(c.Kv), roleOf(c.Previous)) == "" {
+			ordinary.Add(c.Revision, c.Revision)
 		}
 		w := bulk.Write{Key: string(c.Kv.Key)}
 		switch {
@@ -72,8 +77,20 @@ func eachReverted(
 		if changed == nil {
 			return nil
 		}
-		return each(key.against(now))
+		d := key.against(now)
+		if !ordinary.Has(key.start.Seen) && choice.passesOver(key.start, d) {
+			return nil
+		}
+		return each(d)
 	})
+}
+
+// passesOver reports whether a lock or an instance has only changed in the middle of a span. The
+// span of a run includes such revisions to stay short, and they are no part of the mistake.
+func (c Choice) passesOver(change bulk.Write, d difference) bool {
+	owned := cmp.Or(roleOf(d.now), roleOf(d.old)) != ""
+	inside := c.Revisions.Has(change.Seen-1) && c.Revisions.Has(change.Seen+1)
+	return owned && inside && (c.Named == nil || !c.Named(change.Key))
 }
 
 // keyChanges sums up the changes of one key. Of each change, Seen is the revision, and Delete the

@@ -3,6 +3,7 @@ package undo
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // This file groups the requests of a RunFinder into runs.
@@ -58,6 +59,32 @@ func (g requestGroup) accepts(r request) bool {
 	return r.user == g.requests[g.lead].user && r.oldest < g.requests[0].revision
 }
 
+// resembles reports whether two requests may have one author, as far as their keys tell.
+func (f *RunFinder) resembles(a, b request) bool {
+	if !f.SplitOverwrites || a.kind != Overwrite || a.root != "" {
+		return true
+	}
+	return topFolder(a.key) == topFolder(b.key) && f.isRoutine(a) == f.isRoutine(b)
+}
+
+// topFolder returns "" for a key without a folder.
+func topFolder(key string) string {
+	folder, _, found := strings.Cut(strings.TrimPrefix(key, "/"), "/")
+	if !found {
+		return ""
+	}
+	return folder
+}
+
+// isRoutine reports whether an overwrite follows another one of its key without a pause.
+func (f *RunFinder) isRoutine(r request) bool {
+	all := f.requests[Overwrite]
+	i, found := slices.BinarySearchFunc(all, r.oldest, func(r request, revision int64) int {
+		return cmp.Compare(r.revision, revision)
+	})
+	return found && !f.apart(all[i], r)
+}
+
 // group returns the runs, the newest first. A request joins the largest run that accepts
 // it, and the newest among equal ones.
 func (f *RunFinder) group(requests []request) (groups []requestGroup) {
@@ -78,7 +105,8 @@ func (f *RunFinder) group(requests []request) (groups []requestGroup) {
 		})
 		i := -1
 		for j, g := range open {
-			if groups[g].accepts(r) && (i < 0 || groups[g].keys >= groups[open[i]].keys) {
+			fits := groups[g].accepts(r) && f.resembles(groups[g].requests[0], r)
+			if fits && (i < 0 || groups[g].keys >= groups[open[i]].keys) {
 				i = j
 			}
 		}

@@ -115,6 +115,9 @@ type RunFinder struct {
 	// Fold makes room if there are more runs than the caller wants: of the repeated writes of one
 	// key, only the newest stays.
 	Fold bool
+	// SplitOverwrites keeps an edit apart from what programs write in the same seconds, such as the
+	// holder of a lock. It suits a caller that lists all runs: one mistake may become several.
+	SplitOverwrites bool
 	// Author, if set, finds users that the changes lack. Runs asks it only about its result.
 	Author func(revision int64, key string, deleted bool) string
 	// Wants, if set, selects the runs that have at least one such change. They stay whole.

@@ -104,7 +104,7 @@ func searchRuns(
 	ctx context.Context, s *session, q *request, wants func(string, intent.Verdict) bool,
 ) (*timeline, error) {
 	out := &timeline{Runs: []run{}, After: max(1, s.revision-firstSearch<<(2*q.Depth))}
-	finder := &undo.RunFinder{SeesPuts: true, Wants: wants}
+	finder := &undo.RunFinder{SeesPuts: true, SplitOverwrites: true, Wants: wants}
 	err := s.historyAt(out.After).Changes(ctx, q.choice().Range, func(c undo.Change) error {
 		finder.Add(c)
 		// A user who has typed a whole key wants to see each of its writes.

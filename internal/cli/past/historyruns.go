@@ -93,6 +93,13 @@ func (h *history) offerObject() {
 }
 
 func (h *history) offer(run undo.Run, noun string) {
+	h.offerLarger(run, noun)
+	h.Note("The last %s: %s.", noun, h.describeRun(run))
+	h.Note("To undo the last %s: %s", noun, h.commandFor(run))
+}
+
+// offerLarger names the runs that are more likely the mistake than the last one.
+func (h *history) offerLarger(run undo.Run, noun string) {
 	h.runs.JoinUntimed = true
 	nearby := h.runs.Runs(run.Kind, 1)[0]
 	largest, _ := h.runs.Largest(run.Kind) // a program may have gone on after the mistake
@@ -105,8 +112,6 @@ func (h *history) offer(run undo.Run, noun string) {
 		h.Note("The last %ss together: %s.", noun, h.describeRun(nearby))
 		h.Note("To undo them all: %s", h.commandFor(nearby))
 	}
-	h.Note("The last %s: %s.", noun, h.describeRun(run))
-	h.Note("To undo the last %s: %s", noun, h.commandFor(run))
 }
 
 func (h *history) describeRun(run undo.Run) string {

@@ -31,6 +31,7 @@ type undo struct {
 	connection    string          // the part of them that any undo takes
 	moments       layout.Repeated // the values of --at
 	ats           []archive.At    // the same, parsed
+	foundMoment   bool            // the user has named none, so a later run may find another
 	cascade       bool
 	replanned     bool   // the user has seen a preview
 	previewLine   string // the same undo without --yes
@@ -74,11 +75,12 @@ func Command(a *command.App) *cobra.Command {
 	u := &undo{OldKeys: past.OldKeys{App: a}}
 	var prefix bool
 	cmd := &cobra.Command{
-		Use:   "undo PREFIX --at MOMENT",
+		Use:   "undo PREFIX [--at MOMENT]",
 		Short: "Brings back the keys that a prefix had at an earlier moment",
 		Long: `Brings back the keys that a prefix had at an earlier moment. Without --yes it only
-shows the changes: + comes back, ~ is reset, - is deleted. "cairn history" finds the
-moment. The old keys come from the archive, or else from the cluster's own history.
+shows the changes: + comes back, ~ is reset, - is deleted. Without --at, it takes back
+the last deletion there. "cairn history" finds other moments.
+The old keys come from the archive, or else from the cluster's own history.
 With --backup they come from that file, by default from its last revision. The file and
 the cluster can be those of cairn or of etcd.
 
@@ -93,8 +95,8 @@ writes stay.
 For Kubernetes, --namespace brings back deleted namespaces, and --cascade one object, such
 as a CRD, with all that was deleted with it. Both find the moment themselves. Each undo
 leaves out the objects that would destroy data or break the cluster, and names them.`,
-		Example: `  cairn undo app/ --at rev:88122
-  cairn undo app/ --at 10m --exclude 'app/cache/*' --yes
+		Example: `  cairn undo app/
+  cairn undo app/ --at rev:88122 --exclude 'app/cache/*' --yes
   cairn undo app/ --revisions 83-87,90 --values
   cairn undo app/ --backup snapshot.db
   cairn undo --namespace shop --namespace pay`,
@@ -127,8 +129,10 @@ leaves out the objects that would destroy data or break the cluster, and names t
 				return etcdctl.BadArgs("--cascade takes one key, and no --namespace, --prefix or --created")
 			case !objects && u.pause:
 				return etcdctl.BadArgs("--pause-controllers needs --namespace or --cascade")
+			case !objects && u.moments == nil && !u.resetChanged && !u.deleteCreated:
+				return a.WithCluster(cmd, etcdctl.TextOnly, u.runOnLastDeletion)
 			case !objects && u.moments.String() == "":
-				return etcdctl.BadArgs("give --at rev:N or --at 10m, a moment before the mistake. " +
+				return etcdctl.BadArgs("give --at rev:N, a moment before the mistake. " +
 					"`cairn history PREFIX --prefix` finds the revision. Or give --backup FILE")
 			}
 			if err := u.takeMoments(); err != nil {
@@ -252,7 +256,7 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 	u.hintAtPlan(ctx, c)
 	u.previewLine, u.plan.Writes.Again = u.commandWith(""), u.commandWith(" --yes")
 	if !u.yes {
-		if u.At.Revision > 0 {
+		if u.At.Revision > 0 && !u.foundMoment {
 			u.Say("Nothing was written. Add --yes to do it.")
 		} else {
 			u.Say("Nothing was written. To do it: %s", u.plan.Writes.Again)

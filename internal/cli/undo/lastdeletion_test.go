@@ -1,0 +1,52 @@
+package undo
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/clitest"
+)
+
+func TestUndoWithoutAMomentTakesTheLastDeletion(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a/1", "x", "a/2", "y", "a/3", "z", "b", "1")
+	_, stderr := m.Run(1, "", "undo a/")
+	require.Contains(t, stderr, `found no deletion of "a/"`)
+
+	m.OK("del a/1 a/3")
+	m.OK("del b")
+	lease := m.NewLease()
+	m.Put(lease, "a/session", "")
+	m.EndLease(lease)
+	preview := m.OK("undo a/")
+	require.Contains(t, preview, "The last deletion: 2 keys in 1 request, from revision 3")
+	require.Contains(t, preview, "+ a/1  1 B\n+ a/2  1 B\n2 keys to bring back.\n")
+	require.Equal(t, map[string]string{"a/3": "z"}, m.All())
+
+	// The printed command names its revision, so a later deletion does not change what it does.
+	advice := regexp.MustCompile(`To do it: cairn (.*)`).FindStringSubmatch(preview)
+	require.NotNil(t, advice, preview)
+	m.Put(0, "a/4", "new")
+	m.OK("del a/4")
+	require.Contains(t, m.OK(advice[1]), "Done: 2 keys.")
+	require.Equal(t, map[string]string{"a/1": "x", "a/2": "y", "a/3": "z"}, m.All())
+
+	require.Contains(t, m.OK("undo a/4 --exact --yes"), "Done: 1 key.")
+	require.Equal(t, "new", m.All()["a/4"])
+}
+
+func TestLocksInTheMiddleOfASpanAreNoPartOfIt(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a", "1", "b", "1")
+	lease := m.NewLease()
+	lock := fmt.Sprintf("lock/%x", int64(lease))
+	m.Put(0, "a", "2")
+	m.Put(lease, lock, "")
+	m.Put(0, "b", "2")
+	require.NotContains(t, m.OK("undo '' --revisions 3-5"), "running programs")
+	require.Contains(t, m.OK("undo '' --revisions 4"), "1 of running programs")
+	require.Contains(t, m.OK("undo "+lock+" --revisions 3-5"), "1 key to delete")
+}
