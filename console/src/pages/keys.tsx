@@ -14,6 +14,7 @@ import { KeyPages, type Node, Tree } from "./keylist.ts";
 import { NewKey } from "./newkey.tsx";
 import { SubtreeJob, subtreeActions } from "./subtree.tsx";
 import { V2Keys } from "./v2.tsx";
+import { Versions } from "./versions.tsx";
 
 const refreshEvery = 3000;
 
@@ -61,18 +62,6 @@ export function Keys() {
     </div>
   );
 }
-
-export const Versions = ({ now }: { now: "2" | "3" }) => (
-  <Choice
-    label={t.api}
-    value={now}
-    options={[
-      ["3", "v3"],
-      ["2", "v2"],
-    ]}
-    onChange={(v) => change({ v: v === "2" ? "2" : undefined, p: undefined, k: undefined, tab: undefined })}
-  />
-);
 
 function Prefix({ value }: { value: Bytes }) {
   const [text, setText] = useState(show(value));
