@@ -6,6 +6,7 @@ import {
   KeyRound,
   LayoutDashboard,
   Lock,
+  Network,
   ScrollText,
   ShieldCheck,
   Undo2,
@@ -34,6 +35,7 @@ import { Live } from "./pages/live.tsx";
 import { Locks } from "./pages/locks.tsx";
 import { Overview } from "./pages/overview.tsx";
 import { Prefixes } from "./pages/prefixes.tsx";
+import { Services } from "./pages/services.tsx";
 import { Notes, Questions } from "./parts/dialog.tsx";
 import { Mark } from "./parts/mark.tsx";
 import { Choice, Menu } from "./parts/small.tsx";
@@ -51,6 +53,7 @@ const views: Record<string, () => preact.JSX.Element> = {
   undo: Undo,
   prefixes: Prefixes,
   live: Live,
+  services: Services,
   locks: Locks,
   access: Access,
   limits: Limits,
@@ -63,6 +66,7 @@ const icons = {
   undo: Undo2,
   prefixes: LayoutDashboard,
   live: Activity,
+  services: Network,
   locks: Lock,
   access: ShieldCheck,
   limits: Gauge,

@@ -67,5 +67,23 @@ export function putKey(seen: Key, value: Bytes): Promise<Outcome> {
   return changeKey(seen, { request_put: put });
 }
 
+/** createKey writes a key that does not exist. With a TTL in seconds, the key gets a lease of its own. */
+export async function createKey(key: Bytes, value: Bytes, ttl: string): Promise<Outcome> {
+  if (!ttl) return putKey(noKey(key), value);
+  const { ID } = await call<{ ID: string }>("v3/lease/grant", { TTL: ttl });
+  const revoke = () => call("v3/lease/revoke", { ID }).catch(() => {}); // otherwise it expires
+  try {
+    const outcome = await changeKey(noKey(key), {
+      request_put: { key: toBase64(key), value: toBase64(value), lease: ID },
+    });
+    if (outcome.now) await revoke();
+    return outcome;
+  } catch (e) {
+    const mayBeWritten = (e as CallError).unreachable || (e as CallError).timedOut;
+    if (!mayBeWritten) await revoke();
+    throw e;
+  }
+}
+
 export const deleteKey = (seen: Key): Promise<Outcome> =>
   changeKey(seen, { request_delete_range: { key: toBase64(seen.key) } });

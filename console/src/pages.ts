@@ -1,7 +1,18 @@
 // The pages, and who may open them.
 import { report } from "./cluster.ts";
 
-export const pages = ["overview", "keys", "undo", "prefixes", "live", "locks", "access", "limits", "audit"] as const;
+export const pages = [
+  "overview",
+  "keys",
+  "undo",
+  "prefixes",
+  "live",
+  "services",
+  "locks",
+  "access",
+  "limits",
+  "audit",
+] as const;
 export type Page = (typeof pages)[number];
 
 export const pageOf = (path: string) => path.split("/")[0];

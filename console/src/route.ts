@@ -35,6 +35,7 @@ export function parseRoute(hash: string): Route {
     const i = part.indexOf("=");
     if (i > 0) params[part.slice(0, i)] = unpercent(part.slice(i + 1));
   }
+  if (page === "locks/services") return { page: "services", params }; // people have such bookmarks
   return { page: page || "overview", params };
 }
 

@@ -16,6 +16,7 @@ const goTo: Record<string, Page> = {
   z: "undo",
   p: "prefixes",
   l: "live",
+  s: "services",
   c: "locks",
   a: "access",
   i: "limits",

@@ -180,10 +180,12 @@ export interface Watcher {
   since?: Int64;
   delivered?: Int64;
   waiting?: Int64;
+  delivery?: "SENT" | "PENDING" | "BEGAN_LATER" | "FILTERED";
 }
 
 export interface WatchersPage {
   watchers?: Watcher[];
+  newest?: Int64;
   count?: Int64;
   missing?: string[];
 }
@@ -269,6 +271,8 @@ export interface GroupsPage {
 export interface Group {
   name?: string;
   participants?: Participant[];
+  drained?: Participant[];
+  ambiguous?: boolean;
   count?: Int64;
 }
 
@@ -281,4 +285,8 @@ export interface Participant {
   ttl?: Int64;
   left?: Int64;
   owner?: string;
+  addresses?: string[];
+  metadata?: Record<string, string>;
+  layout?: string;
+  drainable?: boolean;
 }

@@ -12,6 +12,13 @@ test("a value is shown as what it is", () => {
     ["{not json}", "text"],
     ["name: web\nport: 80\n", "yaml"],
     ["# note\na: b", "yaml"],
+    ['# note\n[server]\nhost = "a"\nports = [\n  80,\n]\n', "toml"],
+    ["[server]\r\nhost = a\r\n", "ini"],
+    ["port=80", "ini"],
+    ['<?xml version="1.0"?>\n<a/>\n', "xml"],
+    ["YQ==", "text"],
+    ["YWI=", "text"],
+    ["[note] a=b", "text"],
     ["hello world", "text"],
     ["12", "text"],
     ["time: at 10:00 it was\nnot yaml", "yaml"],
@@ -27,6 +34,12 @@ test("a value is shown as what it is", () => {
     assert.equal(detect(value), format, value);
 });
 
+test("the ending of a key names the format of a broken or an empty value", () => {
+  assert.equal(detect("{not json}", "a/b.JSON"), "json");
+  assert.equal(detect("", "app.yml"), "yaml");
+  assert.equal(detect("\xff", "app.toml"), "hex");
+});
+
 test("JSON gets lines, and its numbers stay", () => {
   const text = '{"big":12345678901234567890,"a":[1.0,{"b":"x, {y}"}],"none":{ },"s":"\\"\\u0041"}';
   const lines = tidy(text);
@@ -39,6 +52,10 @@ test("colours lose no character", () => {
   for (const [line, format] of [
     ['  "a\\"b": [true, -1.5e3, "x"],', "json"],
     ["  - name: web # x", "yaml"],
+    ['  <a b="c"><!-- d --> "e" </a>', "xml"],
+    ["[[a.b]] # c", "toml"],
+    [" a = 1", "toml"],
+    ["; a", "ini"],
     ["plain", "text"],
   ]) {
     assert.equal(

@@ -12,7 +12,7 @@ import { Empty, Failure, KeyName, Load, Tabs } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { rangeName } from "./ranges.ts";
-import type { Change, EventBatch, LeasesPage, WatchersPage } from "../types.ts";
+import type { Change, EventBatch, LeasesPage, Watcher, WatchersPage } from "../types.ts";
 
 export function Live() {
   const parts = [
@@ -71,7 +71,7 @@ export function WatcherTable({ of }: { of: { key?: Bytes; prefix?: Bytes } }) {
   );
   return (
     <Load from={found}>
-      {({ watchers = [], count: all, missing = [] }) => (
+      {({ watchers = [], count: all, missing = [], newest }) => (
         <>
           <p class="summary">
             {t.watchersFound(num(all))}
@@ -89,8 +89,8 @@ export function WatcherTable({ of }: { of: { key?: Bytes; prefix?: Bytes } }) {
                     <th>{t.address}</th>
                     <th>{t.member}</th>
                     <th class="n">{t.since}</th>
-                    <th class="n">{t.delivered}</th>
-                    <th>{t.state}</th>
+                    {!newest && <th class="n">{t.delivered}</th>}
+                    <th>{newest ? t.newestChange : t.state}</th>
                   </tr>
                 </thead>
                 <tbody>
@@ -101,16 +101,8 @@ export function WatcherTable({ of }: { of: { key?: Bytes; prefix?: Bytes } }) {
                       <td class="mono">{w.address || "–"}</td>
                       <td>{w.member}</td>
                       <td class="n">{w.since ? span(Date.now() / 1000 - num(w.since)) : "–"}</td>
-                      <td class="n">{count(num(w.delivered))}</td>
-                      <td>
-                        {num(w.waiting) > 0 ? (
-                          <span class="warn" title={t.behindHint}>
-                            ! {t.behindBy(count(num(w.waiting)))}
-                          </span>
-                        ) : (
-                          t.upToDate
-                        )}
-                      </td>
+                      {!newest && <td class="n">{count(num(w.delivered))}</td>}
+                      <td>{newest && w.delivery ? <Delivery of={w.delivery} /> : <Lag of={w} />}</td>
                     </tr>
                   ))}
                 </tbody>
@@ -122,6 +114,19 @@ export function WatcherTable({ of }: { of: { key?: Bytes; prefix?: Bytes } }) {
     </Load>
   );
 }
+
+const Delivery = ({ of }: { of: NonNullable<Watcher["delivery"]> }) => (
+  <span class={of === "PENDING" ? "state warn" : "state"}>{t.delivery[of]}</span>
+);
+
+const Lag = ({ of }: { of: Watcher }) =>
+  num(of.waiting) > 0 ? (
+    <span class="warn" title={t.behindHint}>
+      ! {t.behindBy(count(num(of.waiting)))}
+    </span>
+  ) : (
+    <span>{t.upToDate}</span>
+  );
 
 export const hexOf = (id: string) => BigInt.asUintN(64, BigInt(id)).toString(16).padStart(16, "0");
 const idOf = (hex: string) => BigInt.asIntN(64, BigInt(`0x${hex}`)).toString();

@@ -12,7 +12,7 @@ import { address } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { detect } from "../value/formats.ts";
 import { ValueView } from "../value/view.tsx";
-import { Versions } from "./keys.tsx";
+import { Versions } from "./versions.tsx";
 
 interface Node {
   key?: string;
@@ -85,7 +85,7 @@ export function V2Keys({ path: bytes }: { path: Bytes }) {
                     </button>
                   )}
                 </div>
-                <ValueView key={path} value={value} format={detect(value)} />
+                <ValueView key={path} value={value} format={detect(value, bytes)} />
               </>
             );
           }

@@ -18,19 +18,19 @@ const freeMemory = (v: Values) =>
     : "请给该成员更多内存（--memory-limit 和容器的内存上限）并重启；或者删除键，再压缩历史。";
 
 const findings: Record<string, (v: Values) => [what: string, advice: string]> = {
-  alarm: (v) => [`警报 ${v.alarm}`, "排除原因后解除警报。"],
+  alarm: (v) => [`告警 ${v.alarm}`, "排除原因后解除告警。"],
   "alarm-corrupt": (v) => [
-    `警报 ${v.alarm}：数据损坏或不一致`,
+    `告警 ${v.alarm}：数据损坏或不一致`,
     v.alone
       ? "不要停止该成员：它的内存里可能有最后一份可读的数据。请先把键保存到另一块磁盘，再抢救该成员。"
       : "请检查磁盘，并用其他成员的数据修复该成员。",
   ],
   "alarm-nospace": (v) => [
-    `警报 NOSPACE 阻止了所有写入：${v.index ? index(v) : `数据库已用配额的 ${v.percent} %${history(v)}`}`,
+    `告警 NOSPACE 阻止了所有写入：${v.index ? index(v) : `数据库已用配额的 ${v.percent} %${history(v)}`}`,
     v.cause === "corrupt"
-      ? "请先修复或恢复损坏的成员。现在不要解除警报：这会解除所有警报，客户端会读到损坏的数据。"
+      ? "请先修复或恢复损坏的成员。现在不要解除告警：这会解除所有告警，客户端会读到损坏的数据。"
       : v.cause === "ended"
-        ? "空间已经足够：请解除警报。"
+        ? "空间已经足够：请解除告警。"
         : `${v.index ? freeMemory(v) : makeRoom(v)}然后运行 cairn alarm disarm。`,
   ],
   "archive-differs": (v) => [
@@ -210,14 +210,14 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     "确定不再回退后，请运行 cairn ctl upgrade finish。",
   ],
   "slow-disk": (v) => [
-    `磁盘很慢：最近一分钟的 ${v.count} 次同步中，1 % 超过 ${v.milliseconds} 毫秒，最长 ${v.longest} 毫秒`,
+    `磁盘很慢：最近一分钟的 ${v.count} 次刷盘中，1 % 超过 ${v.milliseconds} 毫秒，最长 ${v.longest} 毫秒`,
     "请减少该磁盘上的其他负载；或者停止成员，把日志（member/wal）移到更快的磁盘，再用 --wal-dir 启动。",
   ],
   "slower-disk": () => ["最近的写入都比多数派慢", "它自己的客户端会等待更久。请减少该磁盘上的其他负载。"],
   "two-voters": () => ["只有两个投票成员：任何一个故障都会使集群无法写入", "请添加第三个成员。"],
   "uneasy-disk": (v) => [
-    `磁盘不够快：1 % 的同步超过 ${v.milliseconds} 毫秒`,
-    "存放日志的磁盘，同步时间应低于 10 毫秒。",
+    `磁盘不够快：1 % 的刷盘超过 ${v.milliseconds} 毫秒`,
+    "存放日志的磁盘，刷盘时间应低于 10 毫秒。",
   ],
   "wrong-secret": (v) => [`未连接到 ${v.peer}：集群密钥不一致`, "给所有成员配置相同的 --cluster-secret-file。"],
   "upgrade-unfinished": () => [
@@ -250,8 +250,8 @@ export function finding(f: Finding): { what: string; advice?: string } {
 }
 
 const happenings: Record<string, (v: Values) => string> = {
-  alarm: (v) => `警报 ${v.alarm}`,
-  "alarm-ended": (v) => `警报 ${v.alarm} 已解除`,
+  alarm: (v) => `告警 ${v.alarm}`,
+  "alarm-ended": (v) => `告警 ${v.alarm} 已解除`,
   "auth-off": () => "认证已关闭",
   "auth-on": () => "认证已开启",
   compaction: (v) => `修订版本 ${v.revision} 之前的历史已删除`,

@@ -99,7 +99,7 @@ export function BothValues({ step }: { step: Step | undefined }) {
   if (!step) return <p class="text">{t.nothingDiffers}</p>;
   const [now, old] = [fromBase64(step.now?.bytes), fromBase64(step.old?.bytes)];
   const [left, right] = [toText(now), toText(old)];
-  const format = detect(old || now);
+  const format = detect(old || now, fromBase64(step.key));
   // Another form could hide the only difference, such as that of the line ends.
   const tidied = [left ?? "", right ?? ""].map((text) => formOf(text, format).shown(text));
   return (

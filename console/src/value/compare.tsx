@@ -9,12 +9,12 @@ export function Compare(o: EditorOptions) {
   useEffect(() => {
     let close = () => {};
     let left = false;
-    import("./editor.ts").then(
-      (editor) => {
-        if (!left) close = editor.open(host.current!, o);
-      },
-      (e) => setError(e.message),
-    );
+    import("./editor.ts")
+      .then(async (editor) => {
+        const language = await editor.languageOf(o.format);
+        if (!left) close = editor.open(host.current!, o, language);
+      })
+      .catch((e) => setError(e.message));
     return () => {
       left = true;
       close();

@@ -3,12 +3,13 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Bytes, fromText, show, toText } from "../bytes.ts";
 import { count } from "../format.ts";
 import { type Key, putKey } from "../kv.ts";
-import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
+import { Dialog, tell, tellError } from "../parts/dialog.tsx";
 import { t } from "../texts/texts.ts";
 import { undoAction } from "../undo/key.tsx";
 import { Compare } from "./compare.tsx";
 import { formOf } from "./editable.ts";
-import { type Format, isJSON } from "./formats.ts";
+import type { Format } from "./formats.ts";
+import { maySave, Verdict } from "./verdict.tsx";
 
 /** Drafts stay in this tab until they are saved or dropped. */
 const drafts = new Map<Bytes, { seen: Key; text: string }>();
@@ -36,18 +37,19 @@ export function Edit({
   const text = useRef(draft?.text ?? toText(of.value)!);
   const [faster, setFaster] = useState<Key | undefined>();
   const [busy, setBusy] = useState(false);
-  const [valid, setValid] = useState(true);
   const before = toText(seen.value) ?? "";
   const form = useMemo(() => formOf(text.current, format), [seen, format]);
-  const check = () => setValid(format !== "json" || isJSON(text.current));
+  const shown = useMemo(() => ({ before: form.shown(before), after: form.shown(text.current) }), [form, before]);
+  const [typed, setTyped] = useState(shown.after);
 
   const save = async () => {
     if (busy) return;
     if (text.current === before) return tell(t.nothingChanged);
-    if (format === "json" && !isJSON(text.current) && !(await ask(t.notJSON, t.notJSONText, t.saveAnyway))) return;
+    const checked = text.current; // the user can type on while a parser loads
     setBusy(true);
+    if (!(await maySave(checked, format))) return setBusy(false);
     try {
-      const outcome = await putKey(seen, fromText(text.current));
+      const outcome = await putKey(seen, fromText(checked));
       if (outcome.now) {
         setFaster(outcome.now);
       } else {
@@ -90,14 +92,14 @@ export function Edit({
       </div>
       <Compare
         key={seen.modified}
-        before={form.shown(before)}
-        after={form.shown(text.current)}
+        before={shown.before}
+        after={shown.after}
         format={format}
         label={t.value}
         onChange={(value) => {
           text.current = form.stored(value);
           drafts.set(of.key, { seen, text: text.current });
-          check();
+          setTyped(value);
         }}
       />
       {faster && (
@@ -114,7 +116,7 @@ export function Edit({
         </div>
       )}
       <footer>
-        <span class={valid ? "quiet grow" : "bad grow"}>{format === "json" && (valid ? t.validJSON : t.notJSON)}</span>
+        <Verdict text={typed} format={format} />
         {hasDraft(of.key) && (
           <button type="button" onClick={drop}>
             {t.dropDraft}

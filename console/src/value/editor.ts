@@ -1,9 +1,7 @@
 // The editor and the comparison: CodeMirror, which the browser loads at the first edit. It lives in a shadow root:
 // there its styles need no exception from the page's security policy.
 import { defaultKeymap, history, historyKeymap, indentWithTab } from "@codemirror/commands";
-import { json } from "@codemirror/lang-json";
-import { yaml } from "@codemirror/lang-yaml";
-import { HighlightStyle, bracketMatching, indentUnit, syntaxHighlighting } from "@codemirror/language";
+import { HighlightStyle, StreamLanguage, bracketMatching, indentUnit, syntaxHighlighting } from "@codemirror/language";
 import { MergeView, unifiedMergeView } from "@codemirror/merge";
 import { search, searchKeymap } from "@codemirror/search";
 import { EditorState, type Extension, Text } from "@codemirror/state";
@@ -12,9 +10,9 @@ import { tags } from "@lezer/highlight";
 import type { Format } from "./formats.ts";
 
 const colours = HighlightStyle.define([
-  { tag: tags.propertyName, color: "var(--accent)" },
+  { tag: [tags.propertyName, tags.tagName, tags.definition(tags.variableName)], color: "var(--accent)" },
   { tag: tags.string, color: "var(--text)" },
-  { tag: [tags.number, tags.bool, tags.null], color: "var(--series-1)" },
+  { tag: [tags.number, tags.bool, tags.null, tags.atom, tags.heading, tags.attributeName], color: "var(--series-1)" },
   { tag: tags.comment, color: "var(--quiet)" },
 ]);
 
@@ -44,13 +42,30 @@ export interface EditorOptions {
   label: string;
 }
 
+/** languageOf loads the grammar of one format. */
+export async function languageOf(format: Format): Promise<Extension> {
+  switch (format) {
+    case "json":
+      return (await import("@codemirror/lang-json")).json();
+    case "yaml":
+      return (await import("@codemirror/lang-yaml")).yaml();
+    case "xml":
+      return (await import("@codemirror/lang-xml")).xml({ autoCloseTags: false });
+    case "toml":
+      return StreamLanguage.define((await import("@codemirror/legacy-modes/mode/toml")).toml);
+    case "ini":
+      return StreamLanguage.define((await import("@codemirror/legacy-modes/mode/properties")).properties);
+    default:
+      return [];
+  }
+}
+
 /** open shows two texts side by side, the older one on the left. On narrow screens they share one column. */
-export function open(host: HTMLElement, o: EditorOptions): () => void {
+export function open(host: HTMLElement, o: EditorOptions, language: Extension): () => void {
   const root = host.shadowRoot ?? host.attachShadow({ mode: "open" });
   const parent = document.createElement("div");
   parent.style.height = "100%";
   root.replaceChildren(parent);
-  const language = o.format === "json" ? json() : o.format === "yaml" ? yaml() : [];
   const shared: Extension = [
     EditorState.lineSeparator.of("\n"), // otherwise each \r is lost
     EditorView.clipboardInputFilter.of((text) => (o.after.includes("\r") ? text : text.replaceAll("\r\n", "\n"))),

@@ -1,20 +1,47 @@
 // A value is shown as what it is. Another choice changes the view, never the bytes.
 import { type Bytes, toText } from "../bytes.ts";
 
-export type Format = "kubernetes" | "json" | "yaml" | "text" | "hex";
-export const formats: Format[] = ["json", "yaml", "text", "hex"];
+export type Format = "kubernetes" | "json" | "yaml" | "toml" | "xml" | "ini" | "text" | "hex";
+export const formats: Format[] = ["json", "yaml", "toml", "xml", "ini", "text", "hex"];
 
 /** isKubernetes knows protobuf, CBOR, compressed and encrypted values by their first bytes. The member decodes them. */
 export const isKubernetes = (value: Bytes): boolean =>
   ["k8s\0", "\0k8s", "k8s:enc:"].some((magic) => value.startsWith(magic)) ||
   (value.startsWith("\xd9\xd9\xf7") && value.includes("apiVersion"));
 
-export function detect(value: Bytes): Format {
+const endings: [RegExp, Format][] = [
+  [/\.json$/i, "json"],
+  [/\.ya?ml$/i, "yaml"],
+  [/\.toml$/i, "toml"],
+  [/\.xml$/i, "xml"],
+  [/\.(ini|properties)$/i, "ini"],
+];
+
+/** detect trusts the ending of a key more than its value, which may be broken or empty. */
+export function detect(value: Bytes, key: Bytes = ""): Format {
   if (isKubernetes(value)) return "kubernetes";
   const text = toText(value);
   if (text === undefined || /[\0-\x08\x0e-\x1a]/.test(text)) return "hex";
+  const named = endings.find(([ending]) => ending.test(key));
+  if (named) return named[1];
   if (/^\s*[[{]/.test(text) && isJSON(text)) return "json";
+  if (/^\s*<[?!a-z_]/i.test(text) && text.trimEnd().endsWith(">")) return "xml";
+  const sections = sectionFormat(text);
+  if (sections) return sections;
   return /^(---|[\w.-]+:( |$))/m.test(text) && /^(---\s|\s*#|[\w."'/-]+:(\s|$))/.test(text) ? "yaml" : "text";
+}
+
+const section = /^(\s*)(\[\[?[\w "'.:-]+\]\]?)(?=\s*([#;].*)?$)/;
+const assignment = /^(\s*)([\w"'.-]+)(\s*=)(?!=)/;
+const tomlValue = /^\s*(["'[{]|(true|false|[+-]?\d[\d_]*(\.\d+)?|\d{4}-\d\d-\d\d\S*)\s*(#.*)?$)/;
+
+/** sectionFormat tells TOML from INI by the values: TOML has no text without quotes. */
+function sectionFormat(text: string): Format | undefined {
+  const lines = text.split(/\r?\n/).filter((line) => !/^\s*([#;]|$)/.test(line));
+  const values = lines.filter((line) => assignment.test(line)).map((line) => line.replace(assignment, ""));
+  if (!values.some(Boolean) || !(section.test(lines[0]) || assignment.test(lines[0]))) return undefined;
+  const typical = /\s=\s|=["[]/.test(text) && !/^;/m.test(text);
+  return typical && values.every((value) => tomlValue.test(value)) ? "toml" : "ini";
 }
 
 export function isJSON(text: string): boolean {
@@ -69,10 +96,26 @@ export interface Piece {
 const jsonParts = /("(?:[^"\\]|\\.)*")(\s*:)?|(-?\d[\d.eE+-]*)|\b(true|false|null)\b/g;
 const yamlName = /^(\s*(?:- )*)([\w."'/$-]+)(:)(?=\s|$)/;
 
-/** colour divides a line of JSON or YAML into pieces. */
+const xmlParts = /(<!--.*?(?:-->|$))|(<[/?]?[\w:.-]+|[/?]?>)|("[^"<]*")/g;
+
+function colourXML(line: string): Piece[] {
+  const out: Piece[] = [];
+  let at = 0;
+  for (const m of line.matchAll(xmlParts)) {
+    out.push({ text: line.slice(at, m.index) }, { text: m[0], kind: m[1] ? "comment" : m[2] ? "name" : "string" });
+    at = m.index + m[0].length;
+  }
+  return [...out, { text: line.slice(at) }];
+}
+
+/** colour divides a line into pieces. */
 export function colour(line: string, format: Format): Piece[] {
-  if (format === "yaml") {
-    const m = line.match(yamlName);
+  if (format === "xml") return colourXML(line);
+  const hasSections = format === "toml" || format === "ini";
+  if (hasSections && section.test(line)) return [{ text: line, kind: "word" }];
+  if (format === "ini" && /^\s*;/.test(line)) return [{ text: line, kind: "comment" }];
+  if (format === "yaml" || hasSections) {
+    const m = line.match(hasSections ? assignment : yamlName);
     const rest = m ? line.slice(m[0].length) : line;
     const kind = /^\s*#/.test(rest)
       ? "comment"

@@ -87,7 +87,7 @@ export function KeyPanel({ key_ }: { key_: Bytes }) {
 function Value({ k, changed, close }: { k: Key; changed: () => void; close: () => void }) {
   const [choice, setChoice] = useState<Format | "">("");
   const [open, setOpen] = useState(false);
-  const own = detect(k.value);
+  const own = detect(k.value, k.key);
   const format = choice || own;
   const text = toText(k.value) !== undefined;
   const maySee = editing.value;

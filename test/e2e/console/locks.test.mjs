@@ -1,7 +1,7 @@
 // The page of locks and services follows the cluster, and shows a user only what the user may read.
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
-import { base64, browser, call, noErrors, open, picture, put } from "./browser.mjs";
+import { base64, browser, call, confirm, editing, get, members, noErrors, open, picture, put, send } from "./browser.mjs";
 
 const leases = new Set();
 const revoke = (ID) => leases.delete(ID) && call("v3/lease/revoke", { ID });
@@ -50,7 +50,49 @@ test("a user sees its services, and no locks of others", async (t) => {
   const page = await open("locks", { signedIn: false, before });
   await page.getByText("No locks or elections were found.").waitFor();
   await page.getByRole("link", { name: "Services", exact: true }).click();
-  await page.getByRole("row", { name: /^services\/shop 10.0.0.5:8080 1\d.min/ }).waitFor();
+  await page.getByRole("row", { name: /^services\/shop 10.0.0.5:8080 endpoints 1\d.min/ }).waitFor();
   await page.getByRole("row", { name: /10.0.0.6:8080/ }).waitFor();
   await picture(page, "services");
+});
+
+/** watch watches one key at another member than the one that serves the console. */
+async function watch(t, key, filters) {
+  const response = await send(`${members[1]}/v3/watch`, { create_request: { key: base64(key), filters } });
+  t.after(() => response.destroy());
+}
+
+test("keys that fit an election and a service", async (t) => {
+  const id = await join("order.rpc", "10.0.0.7:8080", 10);
+  const page = await open("locks?p=order.rpc/");
+  await page.getByRole("row", { name: /^order.rpc not known 10.0.0.7:8080/ }).waitFor();
+  await picture(page, "locks-either");
+  await page.getByRole("link", { name: "Show as a service" }).click();
+  await page.getByRole("row", { name: /^order.rpc 10.0.0.7:8080 go-zero/ }).waitFor();
+  await watch(t, `order.rpc/${id}`, ["NOPUT"]); // as go-zero does
+  await page.getByText("These keys fit both").waitFor({ state: "detached" });
+  await page.getByRole("link", { name: "Locks", exact: true }).click();
+  await page.getByRole("row", { name: /^jobs\/report/ }).waitFor();
+  assert.equal(await page.getByText("order.rpc").count(), 0);
+});
+
+test("an instance is drained and restored", async (t) => {
+  const { ID } = await call("v3/lease/grant", { TTL: 900 });
+  leases.add(ID);
+  const mark = "services/cart/10.0.0.8:80/drained";
+  await put("services/cart/10.0.0.8:80", '{"Addr":"10.0.0.8:80","Metadata":{"zone":"<b>"}}', ID);
+  await watch(t, mark); // as package registry does
+  const page = await open("locks/services?p=services/");
+  await page.getByText("zone=<b>").waitFor();
+  await editing(page);
+  await page.getByRole("button", { name: "Drain" }).click(); // no other instance would notice a mark
+  await page.getByText("This is the only instance.").waitFor();
+  await confirm(page, "Drain");
+  await page.getByText("still registered").waitFor();
+  await revoke(ID);
+  await page.getByRole("row", { name: "services/cart 10.0.0.8:80 Drained" }).waitFor();
+  await picture(page, "services-drained");
+  await page.getByRole("button", { name: "Restore" }).click();
+  await confirm(page, "Restore");
+  await page.getByText("10.0.0.8:80").first().waitFor({ state: "detached" });
+  assert.equal(await get(mark), undefined);
 });

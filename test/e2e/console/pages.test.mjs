@@ -24,6 +24,7 @@ const views = {
   watchers: ["live/watchers", "tr", /registry\/pods\/\*root127\.0\.0\.1:\d+m3/],
   leases: ["live/leases", "tr", /(min|h).*root.*locks\/build/],
   events: ["live/events", ".events tr", /registry\/events\/shop\/order-\d+/],
+  services: ["services", "tr", /microservices\/order.*grpc:.*zone=b.*Kratos/],
   locks: ["locks", "tr", /election\/mailer.*node-1/],
   access: ["access?user=root&k=app/checkout/config", ".answer", /root/],
   users: ["access/users", "tr", /^root\s*root/],

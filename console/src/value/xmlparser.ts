@@ -1,0 +1,2 @@
+// The package is CommonJS. A dynamic import of it would have only a default export in the built console.
+export { parseXml } from "@rgrove/parse-xml";
