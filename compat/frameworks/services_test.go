@@ -46,7 +46,7 @@ func TestGoZeroIsAServiceAndNoElection(t *testing.T) {
 		return runCairn(t, server, "locks") == "No locks were found.\n"
 	})
 	require.Regexp(t, `^SERVICE.*\n(order.rpc +10.0.0.[12]:8080 .* of 10s .* go-zero +-\n){2}`+
-		`pay.rpc +10.0.0.3:8080 .* go-zero +-\n$`, runCairn(t, server, "services"))
+		`pay.rpc +10.0.0.3:8080 .* host:port +-\n$`, runCairn(t, server, "services"))
 }
 
 func TestAnElectionOfAddressesIsNoService(t *testing.T) {

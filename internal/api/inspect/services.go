@@ -79,7 +79,8 @@ func (l *serviceLayout) describe(g *inspectpb.Group) {
 		}
 		p.State, p.Layout, p.Metadata = inspectpb.Participant_INSTANCE, in.Layout, in.Metadata
 		p.Value, p.Addresses = excerpt(in.Addresses[0], 0), in.Addresses
-		if l.room -= instanceBytes(in); l.room <= 0 {
+		l.room -= instanceBytes(in)
+		if l.room <= 0 {
 			g.Participants = g.Participants[:i+1]
 			break
 		}

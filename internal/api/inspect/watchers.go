@@ -141,7 +141,7 @@ func (s *Server) Watchers(
 			one := &inspectpb.Watcher{Member: nameOf(a.member), Since: w.Since,
 				Delivered: w.Delivered, Waiting: w.Waiting, Delivery: w.deliveryOf(newest)}
 			one.Key, one.RangeEnd = bounds(w.Range.keys())
-			if root || who.User != "" && w.User == who.User {
+			if root || (who.User != "" && w.User == who.User) {
 				one.User, one.Address = w.User, w.Address
 			}
 			page.Watchers = append(page.Watchers, one)

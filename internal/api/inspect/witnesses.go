@@ -94,7 +94,7 @@ func fitsBoth(g *inspectpb.Group) bool {
 		_, candidate := keylayout.QueueOf(string(p.Key), p.Lease)
 		in, _ := keylayout.InstanceOf(string(p.Key), p.Value, p.Lease)
 		bare := in.Layout == keylayout.GoZero || in.Layout == keylayout.HostPort
-		if !candidate || !bare || p.Layout != "" && p.Layout != in.Layout {
+		if !candidate || !bare || (p.Layout != "" && p.Layout != in.Layout) {
 			return false
 		}
 	}
@@ -105,7 +105,7 @@ func isDecimal(p *inspectpb.Participant) bool {
 	return !strings.HasSuffix(string(p.Key), "/"+strconv.FormatInt(p.Lease, 16))
 }
 
-// markOf returns the key that drains an instance, or nil if package registry cannot have written it.
+// markOf returns the key that drains an instance, or nil for a key of another registry.
 func markOf(g *inspectpb.Group, p *inspectpb.Participant) []byte {
 	if p.Layout != keylayout.Endpoints || string(p.Key) != string(g.Name)+"/"+p.Addresses[0] {
 		return nil
@@ -118,7 +118,8 @@ func markOf(g *inspectpb.Group, p *inspectpb.Participant) []byte {
 func (s *Server) askWitnesses(ctx context.Context, page *inspectpb.GroupsPage, wanted purpose) {
 	var keys [][]byte
 	for _, g := range page.Groups {
-		if g.Ambiguous = fitsBoth(g); g.Ambiguous {
+		g.Ambiguous = fitsBoth(g)
+		if g.Ambiguous {
 			keys = append(keys, g.Participants[0].Key, g.Participants[len(g.Participants)-1].Key)
 		}
 		for _, p := range g.Participants {

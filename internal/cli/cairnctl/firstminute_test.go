@@ -30,7 +30,8 @@ func TestPutWithATTL(t *testing.T) {
 	m.EndLease(printed.ID)
 	require.Equal(t, map[string]string{"a": "1"}, m.All())
 
-	for _, flags := range []string{"0", "-5", "1500ms", "soon", "''", "9 --lease 7", "9 --ignore-lease"} {
+	for _, flags := range []string{"0", "-5", "1500ms", "soon", "''",
+		"9 --lease 7", "9 --ignore-lease"} {
 		_, stderr := m.Run(128, "", "put c 3 --ttl "+flags)
 		require.Contains(t, stderr, "--ttl")
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 const mostGroups = 500 // that a member returns
@@ -32,12 +33,9 @@ type groupListing struct {
 	short string
 	ask   func(inspectpb.CoordinationClient, context.Context, *inspectpb.GroupsRequest,
 		...grpc.CallOption) (*inspectpb.GroupsPage, error)
-	titles string // of the name and of cells
-	cells  func(*inspectpb.Participant) string
-	// The columns of details come last, because scripts count the others.
-	detailTitles string
-	details      func(*inspectpb.Participant) string
-	ambiguous    string // what else a group may be
+	titles    string // of the name and of cells
+	cells     func(*inspectpb.Participant) string
+	ambiguous string // what else a group may be
 }
 
 var (
@@ -48,7 +46,6 @@ var (
 			return fmt.Sprintf("%s\t%s\t%d", strings.ToLower(p.State.String()),
 				cmp.Or(words.Shown(p.Value), "-"), p.CreateRevision)
 		},
-		details:   func(*inspectpb.Participant) string { return "" },
 		ambiguous: "a service",
 	}
 	serviceListing = groupListing{
@@ -57,10 +54,16 @@ var (
 		cells: func(p *inspectpb.Participant) string {
 			return words.Shown(cmp.Or(strings.Join(p.Addresses, ","), p.Value))
 		},
-		detailTitles: "\tLAYOUT\tMETADATA", details: instanceDetails,
 		ambiguous: "an election",
 	}
 )
+
+// hasDetails reports whether the last two columns would tell anything. Scripts read the others.
+func hasDetails(g *inspectpb.Group) bool {
+	return slices.ContainsFunc(g.Participants, func(p *inspectpb.Participant) bool {
+		return len(p.Metadata) > 0 || (p.Layout != "" && p.Layout != keylayout.Endpoints)
+	})
+}
 
 func instanceDetails(p *inspectpb.Participant) string {
 	var pairs []string
@@ -123,10 +126,14 @@ func noteDrained(a *app, page *inspectpb.GroupsPage) {
 
 func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
 	var rows, notes text
+	detailTitles, details := "", func(*inspectpb.Participant) string { return "" }
+	if slices.ContainsFunc(page.Groups, hasDetails) {
+		detailTitles, details = "\tLAYOUT\tMETADATA", instanceDetails
+	}
 	if len(page.Groups) == 0 {
 		notes.line("No %s were found.", l.name)
 	} else {
-		rows.line("%s\tLEASE\tTIME LEFT\tRENEWED BY%s", l.titles, l.detailTitles)
+		rows.line("%s\tLEASE\tTIME LEFT\tRENEWED BY%s", l.titles, detailTitles)
 	}
 	for _, g := range page.Groups {
 		name := words.Shown(string(g.Name))
@@ -138,7 +145,7 @@ func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
 					time.Duration(p.Ttl)*time.Second)
 			}
 			rows.line("%s\t%s\t%s\t%s%s", name, l.cells(p), lease,
-				cmp.Or(words.Shown(p.Owner), "-"), l.details(p))
+				cmp.Or(words.Shown(p.Owner), "-"), details(p))
 		}
 		if g.Ambiguous {
 			notes.line("%s may be %s: its keys fit both an election and a service.", name,

@@ -118,7 +118,7 @@ func looksEncoded(values map[string]string) (proven bool) {
 			return false
 		}
 		proven = proven || strings.HasSuffix(value, "=") ||
-			len(decoded) > len("abc") && !isBinaryData(decoded)
+			(len(decoded) > len("abc") && !isBinaryData(decoded))
 	}
 	return proven
 }

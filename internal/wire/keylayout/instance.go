@@ -40,8 +40,8 @@ var layouts = []struct {
 	{Kratos, readKratos},       // /microservices/NAME/ID
 	{Kitex, readKitex},         // kitex/registry-etcd/NAME/ADDRESS
 	{GoMicro, readGoMicro},     // /micro/registry/NAME/ID
-	{GoZero, readGoZero},       // NAME/LEASE in decimal, or NAME/NUMBER
-	{HostPort, readHostPort},   // NAME/ID
+	{GoZero, readGoZero},       // NAME/LEASE in decimal
+	{HostPort, readHostPort},   // NAME/ID, also of go-zero if the user has set the ID
 }
 
 // entry is a key, with the fields that any layout has in its value.
@@ -122,9 +122,7 @@ func readGoMicro(e entry) ([]string, map[string]string) {
 }
 
 func readGoZero(e entry) ([]string, map[string]string) {
-	id := e.key[strings.LastIndexByte(e.key, '/')+1:]
-	_, notNumber := strconv.ParseUint(id, 10, 63)
-	if notNumber != nil || id == strconv.FormatInt(e.lease, 16) { // hex may have only digits
+	if !e.endsWith(strconv.FormatInt(e.lease, 10)) {
 		return nil, nil
 	}
 	return readHostPort(e)

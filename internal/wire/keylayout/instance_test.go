@@ -27,7 +27,7 @@ var instanceCases = []struct{ key, value, want string }{
 		`"nodes":[{"id":"mail/1","address":"a:1","metadata":{"protocol":"grpc"}}]}`,
 		"go-micro /micro/registry/mail [a:1] map[protocol:grpc version:latest]"},
 	{"order.rpc/31", "10.0.0.7:8080", "go-zero order.rpc [10.0.0.7:8080] map[]"},
-	{"order.rpc/2", "[::1]:8080", "go-zero order.rpc [[::1]:8080] map[]"},
+	{"order.rpc/2", "[::1]:8080", "host:port order.rpc [[::1]:8080] map[]"},
 	{"web/1f", "node-1:80", "host:port web [node-1:80] map[]"},
 	{"web/node-1:80", "node-1:80", "host:port web [node-1:80] map[]"},
 

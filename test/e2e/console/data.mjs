@@ -23,7 +23,7 @@ export async function work() {
   const { ID } = await call("v3/lease/grant", { TTL: 3600 });
   await put(`election/mailer/${ID}`, "node-1", ID);
   const endpoints = ["grpc://10.0.0.7:9000", "http://10.0.0.7:8000"];
-  await put("/microservices/order/n1", JSON.stringify({ id: "n1", version: "v2", metadata: { zone: "b" }, endpoints }), ID);
+  await put("microservices/order/n1", JSON.stringify({ id: "n1", version: "v2", metadata: { zone: "b" }, endpoints }), ID);
   await call("cairn/v1/limits/set", { kind: "prefix", name: base64("app/"), maxKeys: 20, writesPerSecond: 200 });
   await call("cairn/v1/limits/set", { kind: "prefix", name: base64("registry/events/"), maxBytes: 400_000 });
   await call("v3/auth/role/add", { name: "payments" });
