@@ -105,7 +105,11 @@ func (k *controlPlane) connect(context.Context) error {
 
 func (k *controlPlane) fill(ctx context.Context) error {
 	const writers = 128
-	for _, part := range []struct{ resource, objects, size int }{
+	for _, part := range []struct {
+		resource int
+		objects  int
+		size     int
+	}{
 		{kubeLeases, k.nodes, leaseSize},
 		{kubeNodes, k.nodes, nodeSize},
 		{kubePods, k.nodes * podsPerNode, podSize},
