@@ -60,7 +60,7 @@ func isRemoved(function string) bool {
 func noteQualifiers(decl ast.Decl, used map[string]bool) {
 	for node := range ast.Preorder(decl) {
 		if selector, ok := node.(*ast.SelectorExpr); ok {
-			if name, ok := selector.X.(*ast.Ident); ok && name.Obj == nil {
+			if name, ok := selector.X.(*ast.Ident); ok {
 				used[name.Name] = true
 			}
 		}
