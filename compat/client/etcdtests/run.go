@@ -71,7 +71,8 @@ func compile(module string, tests []*test) error {
 }
 
 func (t *test) run(ctx context.Context, module, data string) error {
-	cmd := exec.CommandContext(ctx, "./"+testProgram, "-test.v", "-test.timeout=1m",
+	// The limit only ends a test that hangs. The longest one sleeps for about a minute.
+	cmd := exec.CommandContext(ctx, "./"+testProgram, "-test.v", "-test.timeout=5m",
 		"-test.run=^"+t.name+"$")
 	cmd.Dir = filepath.Join(module, t.folder)
 	cmd.Env = append(os.Environ(), "SERVER="+*server, "TMPDIR="+data)
