@@ -39,6 +39,7 @@ type Keys struct {
 
 // NewKey returns the content of a new key file.
 func NewKey() (string, error) {
+	//lint:ignore SA1019 members of earlier releases must be able to read the same key file
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", err

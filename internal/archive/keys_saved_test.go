@@ -10,6 +10,7 @@ import (
 )
 
 func TestKeyFileOfAnEditor(t *testing.T) {
+	//lint:ignore SA1019 it is the kind of key that NewKey makes
 	key, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "key")
