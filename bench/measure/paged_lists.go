@@ -49,7 +49,7 @@ func pagedList(form readforms.Form, prefix string, page int64) measurement {
 		if err != nil {
 			return nil, err
 		}
-		defer cs.close()
+		defer func() { _ = cs.close() }()
 		return s.timed(func() error {
 			for range pagedListRounds {
 				keys, err := readPages(ctx, pb.NewKVClient(cs[0]), form, prefix, page)
