@@ -120,8 +120,8 @@
 # How often the leader checks that all members have applied the same writes.
 #compact-hash-check-time: 60000000000 # 1m
 
-# How often the leader reads and compares all present data of all members. With 0, the time follows
-# the size of the database.
+# How often the leader reads and compares all present data of all members. Each member also verifies
+# its files then, and so does a single one. With 0, the time follows the size of the database.
 #corrupt-check-time: 0 # 0s
 
 # How often to check whether a downgrade has finished.

@@ -116,6 +116,7 @@ func (t *table) cluster(c *config.Config) {
 		formerly("experimental-compact-hash-check-time")
 	t.add("corrupt-check-time", duration(&c.CorruptCheckTime),
 		"How often the leader reads and compares all present data of all members. "+
+			"Each member also verifies its files then, and so does a single one. "+
 			"With 0, the time follows the size of the database.").
 		formerly("experimental-corrupt-check-time")
 	t.add("downgrade-check-time", duration(&c.DowngradeCheckTime),
