@@ -139,7 +139,7 @@ func (k *keepAlives) push(id int64) (full bool) {
 
 // patienceOf returns how long the round of these leases may take for the sake of other streams.
 // Only the sole request of a stream waits, because the responses keep their order.
-func (k *keepAlives) patienceOf(ids []int64) time.Duration {
+func (k *keepAlives) patienceOf(ids []int64, term uint64) time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.queue) > 1 {
@@ -149,7 +149,7 @@ func (k *keepAlives) patienceOf(ids []int64) time.Duration {
 	case <-k.hurry: // it is about requests that have their responses
 	default:
 	}
-	return k.past.patience(ids[0])
+	return k.past.patience(ids[0], term)
 }
 
 // take returns the leases of the next round, or none if no round is due.
@@ -189,7 +189,7 @@ type renewalRound struct {
 
 func (k *keepAlives) ask(before wire.Header, ids []int64) *renewalRound {
 	r := &renewalRound{before: before, ids: ids, began: time.Now(), done: make(chan struct{})}
-	patience := k.patienceOf(ids)
+	patience := k.patienceOf(ids, before.Term)
 	go func() {
 		defer close(r.done)
 		if patience > 0 {
@@ -244,7 +244,7 @@ func (k *keepAlives) renewQueued() error {
 			return err
 		}
 		if len(r.ids) == 1 {
-			k.past.note(r.ids[0], r.began, r.ttls[0])
+			k.past.note(r.ids[0], r.before.Term, r.began, r.ttls[0])
 		}
 		ending := n < len(r.ids)
 		for ; ending && len(rounds) > 0; rounds = rounds[1:] {

@@ -42,22 +42,26 @@ type pastRenewals map[int64]pastRenewal
 type pastRenewal struct {
 	asked time.Time
 	ttl   time.Duration
+	term  uint64 // that was applied here when the renewal came
 }
 
 // patience is 0 for the first renewal of a lease, and so for each single one.
-func (p pastRenewals) patience(id int64) time.Duration {
+//
+// It is also 0 for the first renewal in a term. An election closes each lease, and the renewal of a
+// closed lease needs the log. In a shared round, open leases would wait for the disks with it.
+func (p pastRenewals) patience(id int64, term uint64) time.Duration {
 	last, known := p[id]
-	if !known {
+	if !known || last.term != term {
 		return 0
 	}
 	return renewalPatience(last.ttl, time.Since(last.asked))
 }
 
-func (p pastRenewals) note(id int64, asked time.Time, ttlSeconds int64) {
+func (p pastRenewals) note(id int64, term uint64, asked time.Time, ttlSeconds int64) {
 	if _, known := p[id]; !known && len(p) == maxRemembered {
 		clear(p) // most of these leases have ended, or they share rounds on their own stream
 	}
-	p[id] = pastRenewal{asked, time.Duration(ttlSeconds) * time.Second}
+	p[id] = pastRenewal{asked, time.Duration(ttlSeconds) * time.Second, term}
 }
 
 // renewalPacer joins the periodic renewals of all streams of a member. It spaces their rounds, so a

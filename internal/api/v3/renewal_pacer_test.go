@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -36,7 +38,7 @@ func TestRenewalPatience(t *testing.T) {
 func TestAStreamRemembersFewLeases(t *testing.T) {
 	past := pastRenewals{}
 	for id := range int64(1000) {
-		past.note(id, time.Now(), 10)
+		past.note(id, 1, time.Now(), 10)
 		require.LessOrEqual(t, len(past), maxRemembered)
 	}
 }
@@ -50,6 +52,17 @@ type registry struct {
 	roundTime time.Duration
 	rounds    atomic.Int64
 	failure   atomic.Pointer[error]
+
+	elections atomic.Uint64
+	closed    atomic.Int64 // a round with this lease waits for slowDisk
+}
+
+const slowDisk = 8 * time.Second
+
+func (r *registry) View() *machine.View {
+	v := *r.member.View()
+	v.Term += r.elections.Load()
+	return &v
 }
 
 func (r *registry) RenewAtOnce(int64) (int64, bool) { return 0, false }
@@ -58,6 +71,9 @@ func (r *registry) Renew(_ context.Context, ids []int64) (ttls []int64, _ error)
 	r.rounds.Add(1)
 	assert.LessOrEqual(r.t, len(ids), wire.MaxRenewals)
 	time.Sleep(r.roundTime)
+	if closed := r.closed.Load(); closed != 0 && slices.Contains(ids, closed) {
+		time.Sleep(slowDisk)
+	}
 	if err := r.failure.Load(); err != nil {
 		return nil, *err
 	}
@@ -228,5 +244,56 @@ func TestASharedRoundEndsForEachStreamByItself(t *testing.T) {
 		waitTogether()
 		r.failure.Store(new(error(wire.ErrTimeout)))
 		assert.Equal(t, wire.ErrTimeout, <-staying.ended)
+	})
+}
+
+func TestAnOpenLeaseDoesNotWaitForTheDisksWithAClosedOne(t *testing.T) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+		first, open, closed := r.connect(), r.connect(), r.connect()
+		closed.renew(t, 3)
+		r.elections.Add(1)
+		r.closed.Store(3)
+		first.renew(t, 1)
+		open.renew(t, 2)
+
+		time.Sleep(renewalPeriod)
+		first.renew(t, 1) // the next shared round waits for more leases
+		closed.requests <- 3
+		synctest.Wait()
+		assert.LessOrEqual(t, open.renew(t, 2), maxPatience)
+		<-closed.responses
+	})
+}
+
+func TestRenewalsShareRoundsAgainAfterAnElection(t *testing.T) {
+	const instances, periods = 200, 8
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+		r.run(instances, periods, func() { r.elections.Add(1) })
+		// Each instance has a round of its own at its start, and one after the election.
+		assert.Less(t, r.rounds.Load(), int64(4*instances))
+	})
+}
+
+func TestEachLeaseOfASharedRoundGetsItsOwnTTL(t *testing.T) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+		pacer := renewalPacer{lastBegin: time.Now()}
+		pacer.join(r, 1, maxPatience)
+		ttls, err := pacer.renew(t.Context(), r, -1, maxPatience, nil)
+		require.NoError(t, err)
+		assert.Equal(t, []int64{0}, ttls, "its client must learn that the lease is gone")
+		assert.EqualValues(t, 1, r.rounds.Load())
+	})
+}
+
+func TestTheShortestPatienceBeginsASharedRound(t *testing.T) {
+	const round, short = time.Millisecond, 50 * time.Millisecond
+	withRegistry(t, round, func(t *testing.T, r *registry) {
+		began := time.Now()
+		pacer := renewalPacer{lastBegin: began}
+		pacer.join(r, 1, maxPatience)
+		pacer.join(r, 2, short)
+		shared, _ := pacer.join(r, 3, maxPatience)
+		<-shared.done
+		assert.Equal(t, short+round, time.Since(began))
 	})
 }
