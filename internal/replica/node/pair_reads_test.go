@@ -82,3 +82,46 @@ func TestAForwardedRequestKeepsTheTermOfItsSender(t *testing.T) {
 	require.Equal(t, []raftpb.MessageType{raftpb.MsgReadIndex}, typesOf(third.out))
 	require.Zero(t, third.out[0].GetLogTerm())
 }
+
+// A leader that has restarted is a follower in its old term.
+func TestOnlyTheLeaderAnswersAsAPair(t *testing.T) {
+	c, follower, request := newPair(t)
+	third := c.m[uint64(follower.node.Status().ID)%3+1]
+	third.node.AllowPairReads(true)
+	require.NoError(t, third.node.Receive(request))
+	third.work()
+	require.Equal(t, []raftpb.MessageType{raftpb.MsgReadIndex}, typesOf(third.out))
+}
+
+// Another follower may apply an entry, and acknowledge it, before the leader has applied it.
+func TestAPairReadHasTheEntriesThatTheLeaderHasNotApplied(t *testing.T) {
+	c, _, request := newPair(t)
+	leader := c.leader()
+	leader.held = true // it applies no entry before its own disk has it
+	require.NoError(t, leader.node.Propose(cmds("b")))
+	c.settle()
+	commit := leader.node.Status().Commit
+	require.Less(t, leader.last, commit)
+
+	require.NoError(t, leader.node.Receive(request))
+	leader.work()
+	require.Equal(t, []raftpb.MessageType{raftpb.MsgReadIndexResp}, typesOf(leader.out))
+	require.Equal(t, commit, leader.out[0].GetIndex())
+}
+
+func TestTheTripToANewLeaderIsMeasuredAnew(t *testing.T) {
+	c, follower, request := newPair(t)
+	leader := c.leader()
+	require.NoError(t, leader.node.Receive(request))
+	c.settle()
+
+	third := c.m[uint64(follower.node.Status().ID)%3+1] // it answers with heartbeats
+	leader.node.Transfer(third.node.Status().ID)
+	c.settle()
+	require.Same(t, third, c.leader())
+	follower.node.Read()
+	follower.work()
+	follower.node.now += 70 * time.Millisecond
+	c.settle()
+	require.Equal(t, 70*time.Millisecond, follower.node.QuickestTrip())
+}
