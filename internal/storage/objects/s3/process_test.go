@@ -65,38 +65,44 @@ func TestTheCommandOfAProfileIsSplitByAmazonsRules(t *testing.T) {
 
 func TestWhereAProfileFindsItsKeys(t *testing.T) {
 	command := "credential_process = " + keyProgram(t, "keys", "")
-	both := fileWith(t, "[default]\naws_access_key_id=i\naws_secret_access_key=static\n"+command)
+	const keys = "[default]\naws_access_key_id=i\naws_secret_access_key=static\n"
+	static, both := fileWith(t, keys), fileWith(t, keys+command+" own")
 	config := " AWS_CONFIG_FILE=" + fileWith(t, fmt.Sprintf("[default]\n%s default\n"+
 		"[profile work]\ns3 =\n  max_queue_size = 1\n%[1]s work\n"+
 		"[profile role]\nrole_arn = a\n%[1]s role\n", command))
 	for variables, want := range map[string]string{
-		"AWS_SHARED_CREDENTIALS_FILE=" + both:                              "static",
-		"AWS_PROFILE=default AWS_SHARED_CREDENTIALS_FILE=" + both + config: "static",
-		"AWS_PROFILE=work" + config:                                        "[work]",
-		"AWS_PROFILE=default" + config:                                     "[default]",
-		"AWS_PROFILE=role" + config:                                        "none",
-		config:                                                             "none",
+		"AWS_SHARED_CREDENTIALS_FILE=" + both:                                "[own]",
+		"AWS_PROFILE=default AWS_SHARED_CREDENTIALS_FILE=" + static + config: "static",
+		"AWS_PROFILE=work" + config:                                          "[work]",
+		"AWS_PROFILE=default" + config:                                       "[default]",
+		"AWS_PROFILE=role" + config:                                          "none",
+		config:                                                               "none",
 	} {
 		require.Equal(t, want, keysOfProfile(t, variables), variables)
 	}
 }
 
 func TestTheCommandRunsAgainOnlyForKeysThatHaveEnded(t *testing.T) {
-	for _, c := range []struct{ name, moreJSON, code, want string }{
-		{"no expiration", "", "", "run1"},
-		{"a late expiration", `, "Expiration": "2100-01-01T00:00:00+0100"`, "", "run1"},
-		{"expired", `, "Expiration": "2001-01-01T00:00:00Z"`, "", "run3"},
-		{"revoked", "", "InvalidAccessKeyId", "run2"},
-		{"without a permission", "", "AccessDenied", "run1"},
+	const ok = http.StatusNoContent
+	for _, c := range []struct {
+		name, moreJSON string
+		status         int
+		code, want     string
+	}{
+		{"no expiration", "", ok, "", "run1"},
+		{"a late expiration", `, "Expiration": "2100-01-01T00:00:00+0100"`, ok, "", "run1"},
+		{"expired", `, "Expiration": "2001-01-01T00:00:00Z"`, ok, "", "run3"},
+		{"revoked", "", http.StatusForbidden, "InvalidAccessKeyId", "run2"},
+		{"a token that has ended", "", http.StatusBadRequest, "TokenRefreshRequired", "run2"},
+		{"a store that names no reason", "", http.StatusForbidden, "AccessDenied", "run2"},
+		{"a store with its own code", "", http.StatusUnauthorized, "Unauthorized", "run2"},
+		{"another fault", "", http.StatusNotFound, "NoSuchBucket", "run1"},
 	} {
 		var signature string
 		s := offline(t, withCommand(t, keyProgram(t, "keys", c.moreJSON)),
 			func(r *http.Request) *http.Response {
 				signature = r.Header.Get("Authorization")
-				if c.code != "" {
-					return response(http.StatusForbidden, c.code)
-				}
-				return response(http.StatusNoContent, "")
+				return response(c.status, c.code)
 			})
 		for range 2 {
 			_ = s.Delete(t.Context(), "name") // only the signature matters

@@ -76,11 +76,13 @@ func (p *profileProvider) retrieve() (none credentials.Value, err error) {
 	switch {
 	case err != nil:
 		return none, err
-	case found.keys.AccessKeyID != "" && found.keys.SecretAccessKey != "":
-		return found.keys, nil // Amazon's tools, too, prefer these to the command
 	case found.command != "":
+		// Amazon's tools prefer the keys of the profile. But releases of cairn have ignored them
+		// beside a command, so a working member may have revoked ones there.
 		p.process, err = runCredentialProcess(found.command)
 		return p.process.value, err
+	case found.keys.AccessKeyID != "" && found.keys.SecretAccessKey != "":
+		return found.keys, nil
 	case found.keys.AccessKeyID != "":
 		return none, fmt.Errorf("%s has aws_access_key_id: add aws_secret_access_key", p.file)
 	}

@@ -48,9 +48,12 @@ const (
 // while another request for the name is under way.
 const conflictAttempts = 5
 
-// staleKeyCodes are the errors of a store for keys that somebody has replaced.
-var staleKeyCodes = []string{"InvalidAccessKeyId", "ExpiredToken", "InvalidToken",
-	"SignatureDoesNotMatch"}
+// mayRejectKeys reports whether other keys could help. Each store has its own codes for keys that
+// have ended, so the status decides. Only Amazon's errors for a token have the status 400.
+func mayRejectKeys(answer minio.ErrorResponse) bool {
+	return answer.StatusCode == http.StatusUnauthorized ||
+		answer.StatusCode == http.StatusForbidden || strings.Contains(answer.Code, "Token")
+}
 
 // Open takes endpoint, region and credentials from the usual AWS_* variables.
 func Open(at objects.Location) (*Store, error) {
@@ -150,7 +153,7 @@ func (s *Store) key(name string) string { return path.Join(s.at.Path, name) }
 // explain takes the permissions that the request needs.
 func (s *Store) explain(err error, permissions string) error {
 	answer := minio.ToErrorResponse(err)
-	if slices.Contains(staleKeyCodes, answer.Code) {
+	if mayRejectKeys(answer) {
 		s.creds.Expire() // keys without an expiration would otherwise stay until a restart
 	}
 	switch {
