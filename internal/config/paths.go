@@ -20,7 +20,8 @@ func (c *Config) CheckPaths() error {
 
 func (c *Config) checkLogOutputs() (err error) {
 	for _, output := range c.LogOutputs {
-		if strings.HasPrefix(output, "file:///") || strings.HasPrefix(output, "file://localhost/") {
+		lower := strings.ToLower(output) // a scheme may have capitals
+		if strings.HasPrefix(lower, "file:///") || strings.HasPrefix(lower, "file://localhost/") {
 			continue // etcd accepts these URLs here
 		}
 		err = cmp.Or(err, localpath.CheckUnlessInUse("--log-outputs", output, collectLogs))
