@@ -43,9 +43,9 @@ func TestAStreamRemembersFewLeases(t *testing.T) {
 	}
 }
 
-// registry is a member whose rounds take a fixed time. A lease has a TTL of 10 s, unless its ID is
-// negative: then it does not exist.
-type registry struct {
+// pacedMember is a member whose rounds take a fixed time. A lease has a TTL of 10 s, unless its
+// ID is negative: then it does not exist.
+type pacedMember struct {
 	*member
 	t         *testing.T
 	server    *leaseServer
@@ -59,15 +59,15 @@ type registry struct {
 
 const slowDisk = 8 * time.Second
 
-func (r *registry) View() *machine.View {
+func (r *pacedMember) View() *machine.View {
 	v := *r.member.View()
 	v.Term += r.elections.Load()
 	return &v
 }
 
-func (r *registry) RenewAtOnce(int64) (int64, bool) { return 0, false }
+func (r *pacedMember) RenewAtOnce(int64) (int64, bool) { return 0, false }
 
-func (r *registry) Renew(_ context.Context, ids []int64) (ttls []int64, _ error) {
+func (r *pacedMember) Renew(_ context.Context, ids []int64) (ttls []int64, _ error) {
 	r.rounds.Add(1)
 	assert.LessOrEqual(r.t, len(ids), wire.MaxRenewals)
 	time.Sleep(r.roundTime)
@@ -83,11 +83,11 @@ func (r *registry) Renew(_ context.Context, ids []int64) (ttls []int64, _ error)
 	return ttls, nil
 }
 
-func withRegistry(t *testing.T, roundTime time.Duration, f func(t *testing.T, r *registry)) {
+func withRegistry(t *testing.T, roundTime time.Duration, f func(t *testing.T, r *pacedMember)) {
 	m := newMember(t)
 	s := newTestServer(t, m, nil).interceptor.service
 	synctest.Test(t, func(t *testing.T) {
-		r := &registry{member: m, t: t, roundTime: roundTime}
+		r := &pacedMember{member: m, t: t, roundTime: roundTime}
 		r.server = &leaseServer{Leases: r, service: &service{Member: r, access: s.access}}
 		f(t, r)
 	})
@@ -103,7 +103,7 @@ type instance struct {
 	ended     chan error
 }
 
-func (r *registry) connect() *instance {
+func (r *pacedMember) connect() *instance {
 	i := &instance{requests: make(chan int64), ended: make(chan error, 1),
 		responses: make(chan *pb.LeaseKeepAliveResponse, 2)}
 	i.ctx, i.leave = context.WithCancel(r.t.Context())
@@ -143,7 +143,7 @@ func (i *instance) renew(t *testing.T, id int64) time.Duration {
 const renewalPeriod = 3500 * time.Millisecond
 
 // run lets n instances renew for some periods, and returns the longest time of a renewal.
-func (r *registry) run(n, periods int, beside func()) time.Duration {
+func (r *pacedMember) run(n, periods int, beside func()) time.Duration {
 	var longest atomic.Int64
 	var running sync.WaitGroup
 	for id := range n {
@@ -167,7 +167,7 @@ func (r *registry) run(n, periods int, beside func()) time.Duration {
 
 func TestPeriodicRenewalsShareRounds(t *testing.T) {
 	const instances, patience = 200, 10 * time.Second / patiencePart
-	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
 		longest := r.run(instances, 2, func() {})
 		shared := r.rounds.Load() - instances // the first renewal of each has its own round
 		assert.LessOrEqual(t, shared, int64(renewalPeriod/patience+2))
@@ -176,7 +176,7 @@ func TestPeriodicRenewalsShareRounds(t *testing.T) {
 }
 
 func TestAFullRoundTakesNoMoreLeases(t *testing.T) {
-	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
 		pacer := renewalPacer{lastBegin: time.Now()}
 		var last *sharedRound
 		for id := range int64(wire.MaxRenewals + 1) {
@@ -189,7 +189,7 @@ func TestAFullRoundTakesNoMoreLeases(t *testing.T) {
 
 func TestSlowRoundsLeaveNoTimeToWait(t *testing.T) {
 	const slow = 200 * time.Millisecond
-	withRegistry(t, slow, func(t *testing.T, r *registry) {
+	withRegistry(t, slow, func(t *testing.T, r *pacedMember) {
 		r.run(100, 2, func() {})
 		assert.Equal(t, slow, r.run(100, 3, func() {}))
 	})
@@ -197,7 +197,7 @@ func TestSlowRoundsLeaveNoTimeToWait(t *testing.T) {
 
 func TestSomeRenewalsNeverWait(t *testing.T) {
 	const round = time.Millisecond
-	withRegistry(t, round, func(t *testing.T, r *registry) {
+	withRegistry(t, round, func(t *testing.T, r *pacedMember) {
 		assert.Equal(t, round, r.run(1, 4, func() {}), "the only client")
 		r.run(200, 6, func() {
 			i := r.connect()
@@ -219,7 +219,7 @@ func TestSomeRenewalsNeverWait(t *testing.T) {
 }
 
 func TestASharedRoundEndsForEachStreamByItself(t *testing.T) {
-	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
 		first, leaving, staying := r.connect(), r.connect(), r.connect()
 		all := []*instance{first, leaving, staying}
 		for id, i := range all {
@@ -248,7 +248,7 @@ func TestASharedRoundEndsForEachStreamByItself(t *testing.T) {
 }
 
 func TestAnOpenLeaseDoesNotWaitForTheDisksWithAClosedOne(t *testing.T) {
-	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
 		first, open, closed := r.connect(), r.connect(), r.connect()
 		closed.renew(t, 3)
 		r.elections.Add(1)
@@ -267,7 +267,7 @@ func TestAnOpenLeaseDoesNotWaitForTheDisksWithAClosedOne(t *testing.T) {
 
 func TestRenewalsShareRoundsAgainAfterAnElection(t *testing.T) {
 	const instances, periods = 200, 8
-	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
 		r.run(instances, periods, func() { r.elections.Add(1) })
 		// Each instance has a round of its own at its start, and one after the election.
 		assert.Less(t, r.rounds.Load(), int64(4*instances))
@@ -275,7 +275,7 @@ func TestRenewalsShareRoundsAgainAfterAnElection(t *testing.T) {
 }
 
 func TestEachLeaseOfASharedRoundGetsItsOwnTTL(t *testing.T) {
-	withRegistry(t, time.Millisecond, func(t *testing.T, r *registry) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
 		pacer := renewalPacer{lastBegin: time.Now()}
 		pacer.join(r, 1, maxPatience)
 		ttls, err := pacer.renew(t.Context(), r, -1, maxPatience, nil)
@@ -287,7 +287,7 @@ func TestEachLeaseOfASharedRoundGetsItsOwnTTL(t *testing.T) {
 
 func TestTheShortestPatienceBeginsASharedRound(t *testing.T) {
 	const round, short = time.Millisecond, 50 * time.Millisecond
-	withRegistry(t, round, func(t *testing.T, r *registry) {
+	withRegistry(t, round, func(t *testing.T, r *pacedMember) {
 		began := time.Now()
 		pacer := renewalPacer{lastBegin: began}
 		pacer.join(r, 1, maxPatience)
