@@ -2,7 +2,6 @@ package recipe
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/cairn-kv/cairn/client"
@@ -18,7 +17,14 @@ type RWMutex struct {
 	prefix string
 
 	mu   sync.Mutex
-	held []*RemoteKV // one key for each call that has succeeded, and has no Unlock yet
+	held *heldKey // the newest one
+}
+
+// heldKey is the key of a call that has succeeded, and has no Unlock yet. The keys form a list,
+// because a slice would keep programs from comparing an RWMutex.
+type heldKey struct {
+	key     *RemoteKV
+	earlier *heldKey
 }
 
 // NewRWMutex returns the lock whose keys are below prefix.
@@ -61,20 +67,19 @@ func (rwm *RWMutex) Unlock() error {
 func (rwm *RWMutex) addHeld(mine *RemoteKV) {
 	rwm.mu.Lock()
 	defer rwm.mu.Unlock()
-	rwm.held = append(rwm.held, mine)
+	rwm.held = &heldKey{mine, rwm.held}
 }
 
 // takeHeld removes the newest key from held. It returns nil if there is none.
 func (rwm *RWMutex) takeHeld() *RemoteKV {
 	rwm.mu.Lock()
 	defer rwm.mu.Unlock()
-	last := len(rwm.held) - 1
-	if last < 0 {
+	newest := rwm.held
+	if newest == nil {
 		return nil
 	}
-	mine := rwm.held[last]
-	rwm.held = slices.Delete(rwm.held, last, last+1)
-	return mine
+	rwm.held = newest.earlier
+	return newest.key
 }
 
 // lock adds a key and waits until there is no older one among the others.
