@@ -118,3 +118,59 @@ func TestTheCharterHasTheSize(t *testing.T) {
 		require.Contains(t, waits[0].Reason, x.want)
 	}
 }
+
+// requirePlan checks the step, or a part of the last reason.
+func requirePlan(t *testing.T, c Cluster, want string) {
+	t.Helper()
+	c.LearnerFits, c.KnowsSpares = len(c.voters()) == len(c.Members), true
+	if step, waits := c.Plan(); step != nil {
+		require.Equal(t, want, string(step.Action)+" "+step.Member.Name)
+	} else {
+		require.Contains(t, waits[len(waits)-1].Reason, want)
+	}
+}
+
+func TestAJoinerTakesOnlyTheNameOfASilentMember(t *testing.T) {
+	twin := joiner("s", "", 4, 0)
+	twin.Name = "a"
+	for silence, want := range map[time.Duration]string{0: "has the name a", MinSilence: "add a"} {
+		requirePlan(t, Cluster{Joiners: []cluster.JoinRequest{twin}, Observed: time.Hour,
+			Members: []Member{silent(voter("a"), silence), voter("b"), voter("c")}}, want)
+	}
+}
+
+func TestANewLeaderLetsOnlySparesWait(t *testing.T) {
+	listed := joiner("s", "", 3, 0)
+	listed.Listed = true
+	for _, x := range []struct {
+		joiner cluster.JoinRequest
+		want   string
+	}{
+		{listed, "add s"},
+		{joiner("s", "", 3, 3), "add s"},
+		{joiner("s", "", 3, 0), "the leader is new"},
+	} {
+		requirePlan(t, Cluster{Members: []Member{voter("a"), voter("b")},
+			Joiners: []cluster.JoinRequest{x.joiner}}, x.want)
+	}
+}
+
+func TestOnlyASpareWithAnOutdatedListHearsOfThat(t *testing.T) {
+	for _, x := range []struct {
+		listed bool
+		size   int
+		list   string
+		want   string
+	}{
+		{true, 4, "left", "was made smaller"},
+		{false, 4, "left", "has 3 of 3"},
+		{true, 3, "left", "has 3 of 3"},
+		{true, 3, "other", "has 3 of 3"},
+	} {
+		j := joiner("s", "", x.size, 0)
+		j.Listed, j.SizeFrom = x.listed, []string{x.list}
+		requirePlan(t, Cluster{Members: []Member{voter("a"), voter("b"), voter("c")},
+			Joiners: []cluster.JoinRequest{j}, Observed: time.Hour,
+			Charter: cluster.Charter{Size: 3, Left: []string{"left"}}}, x.want)
+	}
+}

@@ -1,6 +1,8 @@
 package wal
 
 import (
+	"context"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -106,4 +108,22 @@ func TestAReleaseBesideAVerificationFailsNeither(t *testing.T) {
 	require.Equal(t, segments, reads, "Release passes no segment that is being read")
 	require.NoError(t, l.Release(80))
 	require.Len(t, l.segments, 1)
+}
+
+func TestAVerificationThatCannotReadBlamesNoSegment(t *testing.T) {
+	l := openWithSegments(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	err := l.VerifyOnDisk(vfs.NewUncachedReader(ctx, nil))
+	require.ErrorIs(t, err, context.Canceled)
+
+	faults := vfstest.NewFaults(l.fs, 1)
+	l.fs = faults
+	faults.Add(vfstest.Rule{Op: vfstest.OpRead, Err: syscall.EIO, Times: 1})
+	require.NoError(t, verifyOnDisk(t, l), "the second read succeeds")
+	faults.Add(vfstest.Rule{Op: vfstest.OpOpen, Err: syscall.EMFILE})
+	require.ErrorIs(t, verifyOnDisk(t, l), syscall.EMFILE)
+
+	l.tail = []byte("what a full disk has refused")
+	require.NoError(t, verifyOnDisk(t, l), "nobody knows what the disk should have")
 }
