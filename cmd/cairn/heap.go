@@ -49,9 +49,7 @@ func runtimeLimit(container uint64) int64 {
 	return max(size-size/10-outside, size/2)
 }
 
-// heapTuner adapts the garbage collector to the size of the heap. A small heap may grow several
-// times before it is collected; a large one only by a fifth, so that memory does not double.
-// Collecting a large heap often is cheap: most of it is records, which hold no pointers. When the
+// heapTuner adapts the garbage collector to the heap and to the load: see gcPercent. When the
 // process is idle after a burst of work, heapTuner returns free memory to the operating system.
 type heapTuner struct {
 	serving *atomic.Bool
@@ -61,10 +59,7 @@ type heapTuner struct {
 }
 
 const (
-	minHeadroom  = 128 << 20 // bytes that any heap may grow
-	headroomPart = 5         // a large heap may grow by one part in five
 	maxGCPercent = 400
-	minGCPercent = 100 / headroomPart
 	// While the index is loaded, the heap grows, and has little garbage.
 	startGCPercent = 100
 	tuneInterval   = 500 * time.Millisecond
@@ -88,6 +83,7 @@ func (t *heapTuner) setPercent() {
 	soft, follows := ceiling, t.limit != 0 && os.Getenv("GOMEMLIMIT") == ""
 	var recent [4]int64 // results of softLimit; a short peak must not raise the limit
 	collected := nextCollection()
+	scanned, allocation := readHeap().scannable, allocationMeter{at: time.Now()}
 	for i := 0; ; i++ {
 		select {
 		case <-t.quit:
@@ -95,6 +91,7 @@ func (t *heapTuner) setPercent() {
 		case <-time.After(clock.UntilNext(tuneInterval)):
 		case <-collected:
 			collected = nextCollection()
+			scanned = readHeap().scannable // later, this figure includes new garbage
 		}
 		heap := readHeap()
 		live := heap.live
@@ -104,7 +101,7 @@ func (t *heapTuner) setPercent() {
 			debug.SetMemoryLimit(want)
 			soft = want
 		}
-		want := gcPercent(live)
+		want := gcPercent(live, scanned, allocation.rate(time.Now(), heap.allocated))
 		if !t.serving.Load() {
 			want = max(want, startPercent(live, t.limit))
 		}
@@ -145,6 +142,7 @@ type heapSizes struct {
 	allocated int64 // since the process started
 	resident  int64 // in memory, whether in use or free
 	stacks    int64
+	scannable int64 // stacks, globals and objects with pointers, which a collection must read
 }
 
 func readHeap() heapSizes {
@@ -155,11 +153,12 @@ func readHeap() heapSizes {
 		{Name: "/memory/classes/heap/unused:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"},
 		{Name: "/memory/classes/heap/stacks:bytes"},
+		{Name: "/gc/scan/total:bytes"},
 	}
 	metrics.Read(sample)
 	bytes := func(i int) int64 { return int64(sample[i].Value.Uint64()) }
 	return heapSizes{live: bytes(0), allocated: bytes(1), resident: bytes(2) + bytes(3) + bytes(4),
-		stacks: bytes(5)}
+		stacks: bytes(5), scannable: bytes(6)}
 }
 
 // idleDetector finds the moments to return memory.
@@ -197,10 +196,4 @@ func startPercent(live, limit int64) int {
 		return startGCPercent
 	}
 	return int(min(startGCPercent, runtimeLimit(uint64(limit))/max(live/100, 1)-100))
-}
-
-// gcPercent returns by how many percent a heap may grow before it is collected.
-func gcPercent(live int64) int {
-	headroom := max(minHeadroom, live/headroomPart)
-	return int(min(maxGCPercent, max(minGCPercent, headroom*100/max(live, 1))))
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-func TestGCPercent(t *testing.T) {
+func TestGCPercentAtFullLoad(t *testing.T) {
 	for _, c := range []struct {
 		live int64
 		want int
@@ -17,7 +17,7 @@ func TestGCPercent(t *testing.T) {
 		{256 << 20, 50},
 		{512 << 20, 25}, {640 << 20, 20}, {10 << 30, 20},
 	} {
-		if got := gcPercent(c.live); got != c.want {
+		if got := gcPercent(c.live, c.live, 1e9); got != c.want {
 			t.Errorf("%d live bytes: %d %%, want %d %%", c.live, got, c.want)
 		}
 	}
