@@ -52,7 +52,7 @@ func (s *Server) groups(
 	if x.err != nil {
 		return nil, x.err
 	}
-	s.askWitnesses(x.ctx, page, wanted)
+	s.askWitnesses(x.ctx, page, wanted, x.parts)
 	var leased []*inspectpb.Participant
 	var ids []int64
 	for _, g := range page.Groups {

@@ -115,7 +115,9 @@ func markOf(g *inspectpb.Group, p *inspectpb.Participant) []byte {
 
 // askWitnesses removes the groups that have another purpose, and marks those that may have. It also
 // finds the instances that can be drained: package registry watches their marks.
-func (s *Server) askWitnesses(ctx context.Context, page *inspectpb.GroupsPage, wanted purpose) {
+func (s *Server) askWitnesses(
+	ctx context.Context, page *inspectpb.GroupsPage, wanted purpose, readable parts,
+) {
 	var keys [][]byte
 	for _, g := range page.Groups {
 		g.Ambiguous = fitsBoth(g)
@@ -123,7 +125,7 @@ func (s *Server) askWitnesses(ctx context.Context, page *inspectpb.GroupsPage, w
 			keys = append(keys, g.Participants[0].Key, g.Participants[len(g.Participants)-1].Key)
 		}
 		for _, p := range g.Participants {
-			if mark := markOf(g, p); mark != nil {
+			if mark := markOf(g, p); mark != nil && readable.has(string(mark)) {
 				keys = append(keys, mark)
 			}
 		}
