@@ -5,10 +5,13 @@ package cairnctl
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
@@ -43,9 +46,52 @@ func TestPutWithATTL(t *testing.T) {
 	require.Contains(t, m.OK("lease list --user root:r"), "found 1 leases")
 }
 
+func TestAPutWithATTLThatTimesOut(t *testing.T) {
+	const put, revoke = "/etcdserverpb.KV/Put", "/etcdserverpb.Lease/LeaseRevoke"
+	for name, c := range map[string]struct {
+		appliedAt string // the call before which the put takes effect
+		value     string
+		leases    int
+	}{
+		"lost":             {"", "old", 0},
+		"applied":          {put, "new", 1},
+		"still in the log": {revoke, "new", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := clitest.Start(t, AddCommands)
+			m.Put(0, "k", "old")
+			var lease client.LeaseID
+			delay := func(ctx context.Context, method string, request, response any,
+				conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+				if method == put {
+					lease = client.LeaseID(request.(*pb.PutRequest).Lease)
+				}
+				if method == c.appliedAt {
+					m.Put(lease, "k", "new")
+				}
+				if method == put {
+					return context.DeadlineExceeded
+				}
+				return invoke(ctx, method, request, response, conn, options...)
+			}
+			p, _, stderr := clitest.Program(t, AddCommands, "", "k", "new", "--ttl", "1h",
+				"--endpoints", m.Endpoints()[0], "--command-timeout", testtime.Patience.String(),
+				"--dial-timeout", testtime.Patience.String())
+			p.Short = []string{"put"}
+			p.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(delay)}
+			require.Equal(t, 1, p.Run())
+
+			require.Equal(t, map[string]string{"k": c.value}, m.All(), stderr)
+			require.Contains(t, m.OK("lease list"), fmt.Sprintf("found %d leases", c.leases))
+			require.Equal(t, c.value == "new", strings.Contains(stderr.String(), "was written"))
+		})
+	}
+}
+
 func TestOrdinaryMistakesGetTheirNextStep(t *testing.T) {
 	for _, c := range []struct{ name, line, want string }{
 		{"", "put k v --ttl 10", "unknown flag: --ttl\nUse `cairn put KEY VALUE --ttl 30s`, or"},
+		{"", "lease grant 10s", "invalid syntax)\n"},
 		{"cairn ctl", "lease grant 10s", "give seconds: 10\n"},
 		{"cairn ctl", "lease grant 2m", "give seconds: 120\n"},
 		{"cairn ctl", "get k --endpoints localhost", "has no port: write localhost:2379\n"},

@@ -36,7 +36,8 @@ func (a *app) leaseGrant() *cobra.Command {
 				return badArgs("lease grant command needs TTL argument")
 			}
 			ttl, err := strconv.ParseInt(args[0], 10, 64)
-			if seconds, isDuration := parseTTL(args[0]); err != nil && isDuration {
+			seconds, isDuration := parseTTL(args[0])
+			if err != nil && isDuration && a.Name != "" { // as etcdctl, the text is etcd's
 				return badArgs("bad TTL (%w): give seconds: %d", err, seconds)
 			}
 			if err != nil {

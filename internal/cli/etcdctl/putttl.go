@@ -1,6 +1,7 @@
 package etcdctl
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -62,14 +63,18 @@ func (a *app) putWithTTL(cmd *cobra.Command, o putOptions, args []string, ttl st
 	return out.print(leasedPutView(resp, lease))
 }
 
-// revokeUnused ends the lease of a failed put. If that put has only timed out, it may have happened
-// or may still happen. Then the key keeps its lease, because a revocation would delete it.
+// revokeUnused ends the lease of a failed put. If that put has only timed out, it may have happened.
+// Then the key keeps its lease, because a revocation would delete it.
 func (a *app) revokeUnused(
 	cmd *cobra.Command, c *client.Client, lease *client.LeaseGrantResponse,
 ) error {
 	ctx, cancel := a.timed(cmd)
 	defer cancel()
-	state, err := c.TimeToLive(ctx, lease.ID, client.WithAttachedKeys())
+	var state *client.LeaseTimeToLiveResponse
+	err := awaitEarlierWrites(ctx, c)
+	if err == nil {
+		state, err = c.TimeToLive(ctx, lease.ID, client.WithAttachedKeys())
+	}
 	if err == nil && len(state.Keys) > 0 {
 		return fmt.Errorf("the key was written all the same, with lease %016x", int64(lease.ID))
 	}
@@ -81,6 +86,16 @@ func (a *app) revokeUnused(
 	}
 	return fmt.Errorf("lease %016x was not revoked (%v). It expires after %d s", int64(lease.ID),
 		err, lease.TTL)
+}
+
+// awaitEarlierWrites returns when the writes that are in the log have taken effect. A read does not
+// wait for those that a slow cluster has not committed yet. The revocation of no lease does, and it
+// changes nothing and needs no permission.
+func awaitEarlierWrites(ctx context.Context, c *client.Client) error {
+	if _, err := c.Revoke(ctx, client.NoLease); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
+		return err
+	}
+	return nil
 }
 
 // leasedPutView adds the lease to each format that has room for it.
