@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
@@ -106,17 +107,34 @@ func (l groupListing) run(a *app, cmd *cobra.Command, q *inspectpb.GroupsRequest
 	} else if err != nil {
 		return client.ContextError(ctx, err)
 	}
+	defer l.noteBesides(a, page.Groups)
+	page.Groups = withoutDrained(page.Groups)
 	encoded, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(page)
 	if err != nil {
 		return err
 	}
-	defer noteDrained(a, page)
 	return a.print(view{json: json.RawMessage(encoded), simple: func(t *text) { l.print(t, page) }})
 }
 
-// noteDrained keeps drained addresses out of standard output: scripts wait until they are gone.
-func noteDrained(a *app, page *inspectpb.GroupsPage) {
-	for _, g := range page.Groups {
+// withoutDrained keeps drained addresses out of standard output: scripts wait until they are gone.
+func withoutDrained(groups []*inspectpb.Group) (listed []*inspectpb.Group) {
+	for _, g := range groups {
+		if g.Count > 0 {
+			g = proto.CloneOf(g)
+			g.Drained = nil
+			listed = append(listed, g)
+		}
+	}
+	return listed
+}
+
+// noteBesides tells a person what a script would take for a row of the table.
+func (l groupListing) noteBesides(a *app, groups []*inspectpb.Group) {
+	for _, g := range groups {
+		if g.Ambiguous {
+			a.note("%s may be %s: its keys fit both an election and a service.",
+				words.Shown(string(g.Name)), l.ambiguous)
+		}
 		for _, p := range g.Drained {
 			a.note("%s of %s is drained. To restore it, delete the key %s", words.Shown(p.Value),
 				words.Shown(string(g.Name)), words.Shown(string(p.Key)))
@@ -146,10 +164,6 @@ func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
 			}
 			rows.line("%s\t%s\t%s\t%s%s", name, l.cells(p), lease,
 				cmp.Or(words.Shown(p.Owner), "-"), details(p))
-		}
-		if g.Ambiguous {
-			notes.line("%s may be %s: its keys fit both an election and a service.", name,
-				l.ambiguous)
 		}
 		if rest := g.Count - int64(len(g.Participants)); rest > 0 {
 			notes.line("%s has %s.", name, words.Counted(rest, "more key"))

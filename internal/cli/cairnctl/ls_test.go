@@ -39,6 +39,13 @@ func TestLsListsOneLevel(t *testing.T) {
 	require.Contains(t, stderr, "Name a prefix that its roles cover")
 }
 
+func TestLsListsOneRevision(t *testing.T) {
+	m := clitest.Start(t, AddCommands)
+	m.Put(0, "a/1", "", "z/1", "")
+	m.Tap = clitest.OnOutput(func(string) { m.Put(0, "b", "") })
+	require.Equal(t, "a/\nz/\n", m.OK("ls"))
+}
+
 // allowOnly turns authentication on, with the users root:r and ann:a.
 func allowOnly(m *clitest.Member, permission string) {
 	for _, line := range []string{"user add root:r", "user grant-role root root", "user add ann:a",

@@ -60,6 +60,9 @@ func TestAnElectionOrARegistry(t *testing.T) {
 	require.Regexp(t, "\ndecimal +a:1 .* go-zero .*\ndecimal +b:1 .*\nhex +a:1 .*\nhex +b:1 .*\n"+
 		"decimal may be an election: .*\nhex may be an election: ", m.OK("services"))
 
+	stdout, _ := m.Run(0, "", "locks hex/")
+	require.Regexp(t, "^NAME.*\nhex +leader .*\nhex +waiting .*\n$", stdout, "scripts read the rows")
+
 	watchKey(m, leader)
 	watchKey(m, last, client.WithFilterPut())
 	require.Regexp(t, "^NAME.*\nhex +leader .*\nhex +waiting .*\n$", m.OK("locks"))
@@ -103,6 +106,30 @@ func TestADrainedInstanceStaysInTheList(t *testing.T) {
 	stdout, stderr := m.Run(0, "", "services")
 	require.NotContains(t, stdout, "a:1")
 	require.Equal(t, "a:1 of web is drained. To restore it, delete the key web/a:1/drained\n", stderr)
+	for line, want := range map[string]string{
+		"services web/":         `^No services were found.\n$`,
+		"services web/ -w json": `^{"revision": ?"\d+"}\n$`,
+	} {
+		stdout, _ = m.Run(0, "", line)
+		require.Regexp(t, want, stdout)
+	}
+	m.Put(m.NewLease(), "web/c:1", `{"Addr":"c:1"}`)
+	stdout, _ = m.Run(0, "", "services -w json")
+	require.Contains(t, stdout, "c:1")
+	require.NotContains(t, stdout, "a:1")
+	m.OK("del web/c:1")
 	m.OK("del web/a:1/drained")
 	await("b:1 drainable=false; a:1 drainable=true; ")
+}
+
+func TestAUserLearnsNothingOfAMarkThatTheyMayNotRead(t *testing.T) {
+	m := clitest.Start(t, AddCommands)
+	m.Put(m.NewLease(), "web/a:1", `{"Addr":"a:1"}`)
+	allowOnly(m, "read web/a:1")
+	root := loginAs(m, "root", "r")
+	<-root.Watch(t.Context(), "web/a:1/drained", client.WithCreatedNotify())
+	require.Contains(t, m.OK("services -w json --user root:r"), "drainable")
+	listed := m.OK("services -w json --user ann:a")
+	require.Contains(t, listed, "a:1")
+	require.NotContains(t, listed, "drainable")
 }

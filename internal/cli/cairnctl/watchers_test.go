@@ -50,11 +50,36 @@ func TestTheWatchersOfAKeyAreAllThatOverlapIt(t *testing.T) {
 	}
 
 	allowOnly(m, "read config/shop/ --prefix")
-	ann, err := client.New(client.Config{Endpoints: m.Endpoints(), Username: "ann", Password: "a"})
-	require.NoError(t, err)
-	defer func() { _ = ann.Close() }()
+	ann := loginAs(m, "ann", "a")
 	<-ann.Watch(t.Context(), "config/shop/new", client.WithCreatedNotify())
 	require.ElementsMatch(t, []string{"config/shop/..config/shop0 UNKNOWN client=false",
 		"config/shop/..config/shop0 UNKNOWN client=false", "config/shop/new.. UNKNOWN client=true"},
 		watchersOf(t, ann, "config/shop/new"))
+}
+
+func TestTheTreeCountsOnlyWatchersOfReadableKeys(t *testing.T) {
+	m := clitest.Start(t, AddCommands)
+	m.Put(0, "config/shop/tax", "1", "config/shop/secret", "1")
+	allowOnly(m, "read config/shop/tax")
+	root := loginAs(m, "root", "r")
+	<-root.Watch(t.Context(), "config/shop/secret", client.WithCreatedNotify())
+	<-root.Watch(t.Context(), "config/", client.WithPrefix(), client.WithCreatedNotify())
+
+	inspect := inspectpb.NewInspectClient(loginAs(m, "ann", "a").ActiveConnection())
+	tree, err := inspect.Tree(t.Context(), &inspectpb.TreeRequest{Prefix: []byte("config/")})
+	require.NoError(t, err)
+	require.EqualValues(t, 1, tree.Total.Watchers)
+	require.Len(t, tree.Children, 1)
+	require.EqualValues(t, 1, tree.Children[0].Watchers)
+
+	_, err = inspect.Watchers(t.Context(),
+		&inspectpb.WatchersRequest{Key: []byte("config/shop/secret")})
+	require.ErrorContains(t, err, "permission denied")
+}
+
+func loginAs(m *clitest.Member, user, password string) *client.Client {
+	c, err := client.New(client.Config{Endpoints: m.Endpoints(), Username: user, Password: password})
+	require.NoError(m.T, err)
+	m.T.Cleanup(func() { _ = c.Close() })
+	return c
 }
