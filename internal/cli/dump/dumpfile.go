@@ -179,11 +179,13 @@ func (r *dumpReader) object(depth int) error {
 	if _, err := r.json.Token(); err != nil {
 		return err
 	}
-	if depth == 0 && !o.response && r.unended == 0 && isFlat(fields) {
-		return r.flat(fields)
-	}
-	if err := checkNotFlat(fields); err != nil {
-		return err
+	if depth == 0 && !o.response && r.unended == 0 { // anywhere else, an object is a record
+		if isFlat(fields) {
+			return r.flat(fields)
+		}
+		if err := checkNotFlat(fields); err != nil {
+			return err
+		}
 	}
 	for _, f := range fields {
 		if err := r.field(&o, strings.ToLower(f.name), f.raw); err != nil {

@@ -18,6 +18,12 @@ func TestAFlatFileLoadsAsText(t *testing.T) {
 		"error": "page", "lease": "7", "port": "8080"}, m.All())
 }
 
+func TestARecordInAListMayHaveAFieldWithASlash(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Run(0, `[{"key": "YQ==", "value": "aGk=", "example.com/owner": "shop"}]`, "load -")
+	require.Equal(t, map[string]string{"a": "hi"}, m.All())
+}
+
 func TestAnAmbiguousFlatFileNamesTheCause(t *testing.T) {
 	m := clitest.Start(t, commands)
 	const encoded = `{"a": "aGk=", "b": "MQ=="}`
