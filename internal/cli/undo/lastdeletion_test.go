@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/clitest"
 )
 
@@ -36,6 +37,39 @@ func TestUndoWithoutAMomentTakesTheLastDeletion(t *testing.T) {
 
 	require.Contains(t, m.OK("undo a/4 --exact --yes"), "Done: 1 key.")
 	require.Equal(t, "new", m.All()["a/4"])
+}
+
+func TestUndoWithoutAMomentLeavesWhatAProgramHasReleased(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a/setting", "x")
+	m.Put(m.NewLease(), "a/claim", "")
+	m.OK("del a/setting")
+	m.OK("del a/claim")
+	m.OK("undo a/ --yes")
+	require.Equal(t, map[string]string{"a/setting": "x"}, m.All())
+}
+
+func TestUndoWithoutAMomentDeletesAndResetsNothing(t *testing.T) {
+	for _, written := range []string{"a/created", "a/changed"} {
+		t.Run(written, func(t *testing.T) {
+			m := clitest.Start(t, commands)
+			m.Put(0, "a/deleted", "old", "a/changed", "old")
+			before := m.All()
+			_, err := m.Txn(t.Context()).
+				Then(client.OpDelete("a/deleted"), client.OpPut(written, "new")).Commit()
+			require.NoError(t, err)
+			m.Put(m.NewLease(), "a/claim", "")
+			m.OK("del a/claim")
+			after := m.All()
+
+			_, stderr := m.Run(1, "", "undo a/ --yes")
+			require.Equal(t, after, m.All())
+			advice := regexp.MustCompile(`To do it: cairn (.*)`).FindStringSubmatch(stderr)
+			require.NotNil(t, advice, stderr)
+			m.OK(advice[1])
+			require.Equal(t, before, m.All())
+		})
+	}
 }
 
 func TestLocksInTheMiddleOfASpanAreNoPartOfIt(t *testing.T) {

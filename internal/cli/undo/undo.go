@@ -263,6 +263,9 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		}
 		return nil
 	}
+	if err := u.checkOnlyBringsBack(); err != nil {
+		return err
+	}
 	done, err := u.plan.Apply(ctx)
 	defer u.noteUnsure(done, latest)
 	if done.Written > 0 {
