@@ -78,7 +78,8 @@ func TestTheTreeCountsOnlyWatchersOfReadableKeys(t *testing.T) {
 }
 
 func loginAs(m *clitest.Member, user, password string) *client.Client {
-	c, err := client.New(client.Config{Endpoints: m.Endpoints(), Username: user, Password: password})
+	c, err := client.New(client.Config{Endpoints: m.Endpoints(), Username: user,
+		Password: password})
 	require.NoError(m.T, err)
 	m.T.Cleanup(func() { _ = c.Close() })
 	return c

@@ -63,8 +63,8 @@ func (a *app) putWithTTL(cmd *cobra.Command, o putOptions, args []string, ttl st
 	return out.print(leasedPutView(resp, lease))
 }
 
-// revokeUnused ends the lease of a failed put. If that put has only timed out, it may have happened.
-// Then the key keeps its lease, because a revocation would delete it.
+// revokeUnused ends the lease of a failed put. If that put has only timed out, it may have
+// happened. Then the key keeps its lease, because a revocation would delete it.
 func (a *app) revokeUnused(
 	cmd *cobra.Command, c *client.Client, lease *client.LeaseGrantResponse,
 ) error {
