@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/cairn-kv/cairn/internal/api/access/password"
+	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -184,4 +185,39 @@ func TestAMemberCatchesUpBeforeItRefuses(t *testing.T) {
 		u.g.State = laggingUsers{u, c.leader, c.readErr}
 		require.Equal(t, c.want, u.g.Check(u.withCertificate("ann"), Administrator), "%+v", c)
 	}
+}
+
+func TestOnlyThePasswordOfRootMayEndWithALineBreak(t *testing.T) {
+	u, h := withBothAPIs(t)
+	for name, accepted := range map[string]bool{auth.Root: true, "ann": false} {
+		r := u.requestOf("nothing", "")
+		r.SetBasicAuth(name, "secret\n")
+		require.Equal(t, accepted, h.allowUser(httptest.NewRecorder(), r), name)
+	}
+}
+
+func TestARefusedTokenIsLogged(t *testing.T) {
+	u := newChangingUsers(t)
+	var log bytes.Buffer
+	u.g.Users.Refusals = NewRefusals(slog.New(slog.NewTextHandler(&log, nil)))
+	for _, expired := range []bool{false, true} {
+		u.expired.Store(expired)
+		_, err := u.g.Identify(u.withToken("ann"))
+		require.Equal(t, expired, err != nil)
+		require.Equal(t, expired, log.Len() > 0)
+	}
+}
+
+// futureLogins knows no token yet.
+type futureLogins struct{ token.Provider }
+
+func (futureLogins) Identify(context.Context, string, uint64) (auth.Identity, error) {
+	return auth.Identity{}, &token.NotApplied{Index: 100}
+}
+
+func TestOnlyACallWithATokenAwaitsItsLogin(t *testing.T) {
+	u := newChangingUsers(t)
+	u.g.Users.Tokens = futureLogins{}
+	require.True(t, u.g.AwaitsLogin(u.withToken("ann")))
+	require.False(t, u.g.AwaitsLogin(u.withCertificate("ann")))
 }

@@ -127,3 +127,11 @@ func TestAVerificationThatCannotReadBlamesNoSegment(t *testing.T) {
 	l.tail = []byte("what a full disk has refused")
 	require.NoError(t, verifyOnDisk(t, l), "nobody knows what the disk should have")
 }
+
+func TestAReleasedSegmentCannotBePinned(t *testing.T) {
+	l := openWithSegments(t)
+	first := l.segments[0]
+	require.NoError(t, l.Mark(Mark{Index: 40, Term: 1, ConfState: conf}))
+	require.NoError(t, l.Release(40))
+	require.False(t, l.pin(first))
+}
