@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/clitest"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestUndoWithoutAMomentTakesTheLastDeletion(t *testing.T) {
@@ -70,6 +73,31 @@ func TestUndoWithoutAMomentDeletesAndResetsNothing(t *testing.T) {
 			require.Equal(t, before, m.All())
 		})
 	}
+}
+
+func TestUndoWithoutAMomentSearchesTheArchive(t *testing.T) {
+	dir := t.TempDir()
+	m := clitest.Start(t, commands, func(c *cairn.Config) {
+		c.Archive.URL, c.Archive.KeyFile, c.Archive.Every = dir, "none", 10*time.Millisecond
+	})
+	m.Put(0, "a/1", "x", "a/2", "y")
+	testtime.Until(t, "the keys in the archive", func() bool {
+		p, out, _ := clitest.Program(t, commands, "", "a/", "--archive", dir,
+			"--endpoints", m.Endpoints()[0])
+		p.Short = []string{"dump"}
+		return p.Run() == 0 && out.Len() > 0
+	})
+	m.OK("del a/ --prefix")
+	m.Put(0, "b", "1")
+	m.CompactAll()
+
+	_, stderr := m.Run(1, "", "undo a/")
+	require.Contains(t, stderr, "compaction has removed the history")
+	preview := m.OK("undo a/ --archive " + dir)
+	advice := regexp.MustCompile(`To do it: cairn (.*)`).FindStringSubmatch(preview)
+	require.NotNil(t, advice, preview)
+	m.OK(advice[1])
+	require.Equal(t, map[string]string{"a/1": "x", "a/2": "y", "b": "1"}, m.All())
 }
 
 func TestLocksInTheMiddleOfASpanAreNoPartOfIt(t *testing.T) {
