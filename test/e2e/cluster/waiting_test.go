@@ -64,6 +64,8 @@ func TestAMemberWithoutAMajority(t *testing.T) {
 	require.Equal(t, codes.Unavailable, status.Code(err), "%v", err)
 	require.ErrorContains(t, err, why)
 	_, err = own.Get(testtime.Context(t), "k", client.WithSerializable())
+	require.ErrorContains(t, err, why, "the others may have keys that this member has never seen")
+	_, err = own.Status(testtime.Context(t), one.URL())
 	require.NoError(t, err)
 	testtime.Until(t, "the reason in the log", func() bool {
 		return strings.Contains(one.Out.String(), "this member does not serve clients yet") &&
