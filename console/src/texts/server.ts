@@ -54,7 +54,7 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     "请确保客户端只使用其中一个集群，并给每个集群配置各自的 --archive。",
   ],
   "gate-closed": (v) => [
-    `不为客户端提供服务，关卡 ${v.gate} 未通过：${v.reason}`,
+    `不为客户端提供服务，启动检查 ${v.gate} 未通过：${v.reason}`,
     "请排除该原因；成员每秒会重新检查。",
   ],
   "second-cluster": (v) => [
