@@ -252,6 +252,10 @@ func noteLosses(a *command.App, file *dumpReader) {
 	} else {
 		a.Say("Left out: %s with a lease.", words.Counted(file.leased, "key"))
 	}
+	if file.keyLike != "" {
+		a.Note("Warning: %.40q looks like a key of a flat file, and was not loaded: %v.",
+			file.keyLike, errMayBeFlat)
+	}
 	if n := file.unvalued.count; n > 0 {
 		a.Note(`Warning: the file has no value for %s, as after "get --keys-only".`, words.Counted(n, "key"))
 	}

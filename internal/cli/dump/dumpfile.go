@@ -57,6 +57,7 @@ type dumpReader struct {
 	atLast bool // the latest record has ended a dump
 
 	lastFlat map[string]string // the latest flat object
+	keyLike  string            // the first result of keyLikeField
 }
 
 func (r *dumpReader) read(file io.Reader) (err error) {
@@ -183,9 +184,7 @@ func (r *dumpReader) object(depth int) error {
 		if isFlat(fields) {
 			return r.flat(fields)
 		}
-		if err := checkNotFlat(fields); err != nil {
-			return err
-		}
+		r.keyLike = cmp.Or(r.keyLike, keyLikeField(fields))
 	}
 	for _, f := range fields {
 		if err := r.field(&o, strings.ToLower(f.name), f.raw); err != nil {

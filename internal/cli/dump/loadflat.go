@@ -37,15 +37,14 @@ func isFlat(fields []jsonField) bool {
 	return !slices.ContainsFunc(fields, jsonField.isNested)
 }
 
-// checkNotFlat refuses a record whose other fields are named like keys. They would be lost.
-func checkNotFlat(fields []jsonField) error {
+// keyLikeField returns a field of a record that is named like a key, or "". It is not loaded.
+func keyLikeField(fields []jsonField) string {
 	for _, f := range fields {
-		if strings.Contains(f.name, "/") && !f.isNested() &&
-			(hasField(fields, "key") || hasField(fields, "value")) {
-			return fmt.Errorf("%.40q looks like a key of a flat file, but %w", f.name, errMayBeFlat)
+		if strings.Contains(f.name, "/") && !f.isNested() {
+			return f.name
 		}
 	}
-	return nil
+	return ""
 }
 
 var errMayBeFlat = errors.New(`an object with the name "key" or "value" is read as one record. ` +

@@ -24,6 +24,13 @@ func TestARecordInAListMayHaveAFieldWithASlash(t *testing.T) {
 	require.Equal(t, map[string]string{"a": "hi"}, m.All())
 }
 
+func TestARecordThatMayBeAFlatFileLoadsWithAWarning(t *testing.T) {
+	m := clitest.Start(t, commands)
+	_, stderr := m.Run(0, `{"a/b": "", "key": "YQ==", "value": "aGk="}`, "load -")
+	require.Contains(t, stderr, `"a/b" looks like a key of a flat file, and was not loaded`)
+	require.Equal(t, map[string]string{"a": "hi"}, m.All())
+}
+
 func TestAnAmbiguousFlatFileNamesTheCause(t *testing.T) {
 	m := clitest.Start(t, commands)
 	const encoded = `{"a": "aGk=", "b": "MQ=="}`
@@ -37,7 +44,6 @@ func TestAnAmbiguousFlatFileNamesTheCause(t *testing.T) {
 		`{"a": "1", "b": {"c": "2"}}`:        "make it flat",
 		`{"a": "1", "key": "x"}`:             "is read as one record",
 		`{"a": "1", "value": "x"}`:           "is read as one record",
-		`{"a/b":"","key":"YQ==","value":""}`: `"a/b" looks like a key`,
 		`{"name": "a"} {"name": "b"}`:        "may be records",
 		`[{"name": "a", "text": "1"}]`:       "the key is missing",
 		`{"error": "no leader", "code": 14}`: "has failed",
