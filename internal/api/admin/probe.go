@@ -85,6 +85,11 @@ func (p *Pages) run(kind string, checks []check) http.HandlerFunc {
 				continue
 			}
 			err := c.run(r.Context())
+			if r.Context().Err() != nil && errors.Is(err, context.Canceled) {
+				// The client has left, and that has ended the check. The member has not failed.
+				w.WriteHeader(http.StatusServiceUnavailable)
+				return
+			}
 			p.metrics.checked(kind, c.name, err == nil)
 			if err != nil {
 				failed = true
