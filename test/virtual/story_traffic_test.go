@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -23,6 +24,7 @@ import (
 	"google.golang.org/grpc/resolver/manual"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -147,6 +149,42 @@ func TestOldDataAreTheLastResort(t *testing.T) {
 		s.start(s.others(starting)...)
 		time.Sleep(5 * time.Second) // the longest pause between two attempts to connect
 		onlyNew()
+	})
+}
+
+func TestARestoredMemberHasOldDataWithoutAQuorum(t *testing.T) {
+	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
+		m := s.Leader()
+		s.put("k", "saved")
+		snapshot, err := s.at(m).Snapshot(s.ctx)
+		require.NoError(t, err)
+		backup, err := io.ReadAll(snapshot)
+		require.NoError(t, err)
+		require.NoError(t, snapshot.Close())
+		for _, each := range s.Members {
+			each.Wipe()
+		}
+
+		m.Restore(backup, false)
+		m.Start()
+		time.Sleep(10 * time.Second)
+		alone := s.Cairn(m.URL())
+		got, err := alone.Get(s.within(10*time.Second), "k", client.WithSerializable())
+		require.NoError(t, err)
+		require.Len(t, got.Kvs, 1)
+		_, err = alone.Get(s.within(10*time.Second), "k")
+		require.ErrorContains(t, err, notYet)
+	})
+}
+
+func TestAMemberWithARootPasswordShowsNoDataBeforeItHasUsers(t *testing.T) {
+	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
+		s.Configure = func(_ *virtual.Member, cfg *config.Config) {
+			cfg.RootPassword = virtual.Password
+		}
+		anybody := s.Cairn(s.restartCutOff().URL())
+		_, err := anybody.Get(s.within(10*time.Second), "k", client.WithSerializable())
+		require.ErrorContains(t, err, notYet)
 	})
 }
 
