@@ -150,6 +150,7 @@ func (h *Host) install(index uint64) error {
 // the old one, which stays open for retireAfter.
 func (h *Host) replace(mc *machine.Machine) {
 	h.limitIndex(mc.View()) // before a write can see the new index
+	h.tellSessions(logoutsBetween(h.machine().View().Auth, mc.View().Auth))
 	old := h.state.Swap(mc)
 	if h.cfg.Probe != nil {
 		h.cfg.Probe.Replaced(mc)

@@ -39,8 +39,10 @@ func (h *Host) AwaitApplied(ctx context.Context, index uint64) error {
 	if h.effective.at.Load() >= index {
 		return nil
 	}
-	if err := h.Read(ctx); err != nil {
-		return err
+	if h.View().Applied < index { // otherwise the effects follow at once, also without a quorum
+		if err := h.Read(ctx); err != nil {
+			return err
+		}
 	}
 	if h.View().Applied < index {
 		return errNoEntry

@@ -22,6 +22,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -64,6 +65,15 @@ func (s oldStreams) app() *clientv3.Client {
 	k, err := s.NewEtcd(clientv3.Config{Endpoints: s.endpoints, Username: "app", Password: "app"})
 	require.NoError(s.t, err)
 	return k
+}
+
+// callEachEndpoint shows a new JWT to all members. A single endpoint has seen the client's logins.
+func (s oldStreams) callEachEndpoint(k *clientv3.Client) {
+	if s.JWT && len(s.endpoints) > 1 {
+		for range s.endpoints {
+			s.get(k, "app/any")
+		}
+	}
 }
 
 // getsNext puts a key, and checks that this is the next response of a watch.
@@ -140,6 +150,7 @@ func TestAnOldStreamGetsNewWatches(t *testing.T) {
 		first := k.Watch(s.ctx, "app/first")
 		for _, opts := range [][]clientv3.OpOption{nil, {clientv3.WithProgressNotify()}, nil} {
 			s.expire()
+			s.callEachEndpoint(k)
 			ctx, cancel := context.WithCancel(s.ctx)
 			s.getsNext(k.Watch(ctx, "app/later", opts...), "app/later")
 			s.getsNext(first, "app/first")
@@ -169,6 +180,7 @@ func TestAnOldStreamWaitsForALock(t *testing.T) {
 		waiter := concurrency.NewMutex(s.session(k, 60), "app/lock")
 		require.NoError(t, holder.Lock(s.ctx))
 		s.expire()
+		s.callEachEndpoint(k)
 		time.AfterFunc(3*time.Second, func() { _ = holder.Unlock(s.ctx) })
 		require.NoError(t, waiter.Lock(s.within(5*time.Second)))
 	})
@@ -180,6 +192,7 @@ func TestAnExpiredTokenCostsNoIdleWatch(t *testing.T) {
 		k := s.app()
 		idle := k.Watch(s.ctx, "app/idle")
 		s.expire()
+		s.callEachEndpoint(k)
 		s.compact()
 		later := k.Watch(s.ctx, "app/later")
 		if s.JWT {
@@ -255,15 +268,73 @@ func TestAStreamWithAForeignTokenKeepsItsWatches(t *testing.T) {
 			"revision": 1000, "exp": time.Now().Add(oldStreamTTL).Unix()}).
 			SignedString([]byte(virtual.JWTKey))
 		require.NoError(t, err)
-		k, err := clientv3.New(clientv3.Config{Endpoints: s.endpoints, Token: token,
-			Logger: zap.NewNop(), DialOptions: []grpc.DialOption{s.Dialer()}})
-		require.NoError(t, err)
-		defer func() { _ = k.Close() }()
+		k := s.withoutPassword(token)
 		first := k.Watch(s.ctx, "app/first")
 		s.expire()
 		require.ErrorContains(t, new(s.next(k.Watch(s.ctx, "app/x"))).Err(), "invalid auth token")
 		s.getsNext(first, "app/first")
 	})
+}
+
+// withoutPassword returns a Go client that cannot log in by itself.
+func (s oldStreams) withoutPassword(token string) *clientv3.Client {
+	k, err := clientv3.New(clientv3.Config{Endpoints: s.endpoints, Token: token,
+		Logger: zap.NewNop(), DialOptions: []grpc.DialOption{s.Dialer()}})
+	require.NoError(s.t, err)
+	s.t.Cleanup(func() { _ = k.Close() })
+	return k
+}
+
+func (s oldStreams) tokenFrom(k *clientv3.Client) string {
+	r, err := k.Authenticate(s.ctx, "app", "app")
+	require.NoError(s.t, err)
+	return r.Token
+}
+
+func TestAClientWithoutAPasswordKeepsItsWatches(t *testing.T) {
+	inContext := func(s oldStreams, token string) context.Context {
+		return metadata.AppendToOutgoingContext(s.ctx, "token", token)
+	}
+	for name, connect := range map[string]func(oldStreams) (*clientv3.Client, context.Context){
+		"a first login": func(s oldStreams) (*clientv3.Client, context.Context) {
+			return s.withoutPassword(s.tokenFrom(s.withoutPassword(""))), s.ctx
+		},
+		"a login of a client with the password": func(s oldStreams) (
+			*clientv3.Client, context.Context) {
+			return s.withoutPassword(s.tokenFrom(s.app())), s.ctx
+		},
+		"tokens in contexts": func(s oldStreams) (*clientv3.Client, context.Context) {
+			k := s.withoutPassword("")
+			for range 2 * len(s.endpoints) {
+				time.Sleep(time.Second)
+				s.ok(k.Get(inContext(s, s.tokenFrom(k)), "app/any"))
+				s.ok(k.Get(inContext(s, s.tokenFrom(s.app())), "app/any"))
+			}
+			return k, inContext(s, s.tokenFrom(k))
+		},
+		"the habits of etcd's proxy": func(s oldStreams) (*clientv3.Client, context.Context) {
+			k := s.withoutPassword("")
+			k.SetEndpoints(s.endpoints[0])
+			time.Sleep(time.Second)
+			require.Error(s.t, new(s.next(k.Watch(s.ctx, "__lostleader"))).Err())
+			s.ok(k.Get(inContext(s, s.tokenFrom(k)), "app/any"))
+			return k, inContext(s, s.tokenFrom(s.app()))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tellOldStreams(t, func(t *testing.T, s oldStreams) {
+				if !s.JWT {
+					return
+				}
+				k, ctx := connect(s)
+				first := k.Watch(ctx, "app/first")
+				s.expire()
+				refusal := s.next(k.Watch(ctx, "app/later"))
+				require.ErrorContains(t, refusal.Err(), "invalid auth token")
+				s.getsNext(first, "app/first")
+			})
+		})
+	}
 }
 
 func TestAnOldStreamLosesWhatItsUserLoses(t *testing.T) {
@@ -297,6 +368,43 @@ func TestAnOldStreamLosesWhatItsUserLoses(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The member never applies the change itself.
+func TestASnapshotEndsTheTokensOfAnOldPassword(t *testing.T) {
+	f := withOptions(func(cfg *config.Config) { cfg.SnapshotCatchupEntries = 50 })
+	f.Passwords = true
+	tell(t, f, func(t *testing.T, s *story) {
+		behind := s.Followers()[0]
+		conn := s.Conn(behind.URL())
+		tokens := map[string]context.Context{}
+		for _, user := range []string{"changed", "recreated", "same"} {
+			s.ok(s.k.UserAdd(s.ctx, user, "old"))
+			r, err := pb.NewAuthClient(conn).Authenticate(s.ctx,
+				&pb.AuthenticateRequest{Name: user, Password: "old"})
+			require.NoError(t, err)
+			tokens[user] = metadata.AppendToOutgoingContext(s.ctx, "token", r.Token)
+		}
+
+		behind.Isolate()
+		time.Sleep(6 * time.Second) // the leader gives the connections up
+		k := s.at(s.Leader())
+		s.ok(k.UserChangePassword(s.ctx, "changed", "new"))
+		s.ok(k.UserDelete(s.ctx, "recreated"))
+		s.ok(k.UserAdd(s.ctx, "recreated", "new"))
+		for range 1500 {
+			s.ok(k.Put(s.ctx, "other", ""))
+		}
+		s.Repair()
+		s.logged(behind, "installed a snapshot")
+		time.Sleep(5 * time.Second)
+
+		for user, want := range map[string]codes.Code{"same": codes.OK,
+			"changed": codes.Unauthenticated, "recreated": codes.Unauthenticated} {
+			_, err := pb.NewClusterClient(conn).MemberList(tokens[user], &pb.MemberListRequest{})
+			require.Equal(t, want, status.Code(err), user)
+		}
+	})
 }
 
 func TestTheLogAndTheDoctorNameAClientThatKeepsItsToken(t *testing.T) {

@@ -18,11 +18,3 @@ func ViaHTTPProxy(ctx context.Context) bool {
 
 // HasSimpleToken reports whether a call has a token that expires when it is not used.
 func HasSimpleToken(ctx context.Context) bool { return token.IsSimple(tokenOf(ctx)) }
-
-// LogsInForEachStream reports whether the client answers the end of a watch stream with a login and
-// a new stream. etcd's Go client does, unless its token is from an outside issuer: then it has no
-// password, and comes back with the same token.
-func LogsInForEachStream(ctx context.Context) bool {
-	isGo := len(rpc.Metadata(ctx, "client-api-version")) > 0
-	return isGo && !ViaHTTPProxy(ctx) && !token.OfOtherIssuer(tokenOf(ctx))
-}

@@ -40,7 +40,8 @@ type GRPC struct {
 	// Audited reports whether there is an audit log. Its records name the caller.
 	Audited bool
 
-	rechecks rechecks
+	rechecks  rechecks
+	loggedOut atomic.Pointer[auth.View] // see awaitLogouts
 }
 
 // Call is the context of one call. It remembers who calls: finding that out may mean checking a
@@ -119,6 +120,7 @@ func (g *GRPC) identify(ctx context.Context, v *auth.View) (auth.Identity, error
 		return auth.Identity{}, nil
 	}
 	if token := tokenOf(ctx); token != "" {
+		noteToken(ctx, token)
 		id, err := g.Users.FromToken(ctx, token)
 		if err != nil {
 			from, _ := Source(ctx)

@@ -53,6 +53,9 @@ func (c *Call) KeepLogin() {
 
 // identifyCall is identify with the rule of KeepLogin.
 func (g *GRPC) identifyCall(ctx context.Context, call *Call, v *auth.View) (auth.Identity, error) {
+	if err := g.awaitLogouts(ctx); err != nil {
+		return auth.Identity{}, err
+	}
 	kept := call.kept.Load()
 	if kept != nil && v.Enabled {
 		// The request still counts as a use of the token, which other calls may need.
@@ -71,6 +74,24 @@ func (g *GRPC) identifyCall(ctx context.Context, call *Call, v *auth.View) (auth
 		}
 	}
 	return id, err
+}
+
+// awaitLogouts waits until the simple tokens are gone that the present table of users has ended. A
+// member shows the table a moment earlier. A call that took its login in that moment would get the
+// new password for a token of the old one, and keep it.
+func (g *GRPC) awaitLogouts(ctx context.Context) error {
+	view := g.View()
+	if !view.Auth.Enabled || g.loggedOut.Load() == view.Auth {
+		return nil
+	}
+	if g.Users.AwaitApplied == nil || !HasSimpleToken(ctx) {
+		return nil
+	}
+	err := g.Users.AwaitApplied(ctx, view.Applied)
+	if err == nil {
+		g.loggedOut.Store(view.Auth)
+	}
+	return err
 }
 
 // StayLoggedIn makes Identify return the present caller for the rest of the call, whatever becomes

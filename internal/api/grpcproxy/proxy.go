@@ -214,8 +214,10 @@ func (p *Proxy) call(ctx context.Context, name string, st grpc.ServerStream) err
 	if p.cfg.ReadOnly && !methods.Of(name).Effect.OnlyReads() {
 		return errReadOnly
 	}
+	access.NoteToken(ctx)
 	switch {
 	case name == pb.Watch_Watch_FullMethodName:
+		access.NoteWatchStream(ctx)
 		return p.watches.serve(ctx, st)
 	case name == pb.Lease_LeaseKeepAlive_FullMethodName:
 		awaitMember(ctx, c.ActiveConnection()) // etcd's client repeats a renewal without a pause

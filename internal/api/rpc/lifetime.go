@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -14,6 +15,7 @@ import (
 // lifetime is what a connection knows about pings and about its end.
 type lifetime struct {
 	began      time.Time      // when the client has sent its settings
+	note       atomic.Uint64  // see Call.ConnectionNote
 	lastPing   time.Time      // of the client
 	earlyPings int            // since the last answer to a call
 	answered   bool           // the server has sent a part of an answer since lastPing
@@ -161,6 +163,9 @@ func (c *conn) drain() {
 	}
 	c.draining = true
 }
+
+// ConnectionNote returns a number that the handlers of all calls of the connection share.
+func (c *Call) ConnectionNote() *atomic.Uint64 { return &c.conn.note }
 
 // ConnectionAge is the time since the handshake of the connection of this call.
 func (c *Call) ConnectionAge() time.Duration { return time.Since(c.conn.began) }

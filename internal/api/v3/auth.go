@@ -76,6 +76,7 @@ func (s *authServer) Authenticate(
 	ctx context.Context,
 	q *pb.AuthenticateRequest,
 ) (*pb.AuthenticateResponse, error) {
+	access.NoteToken(ctx)
 	return s.login(ctx, q.Name, func(v *auth.View) error { return s.checkPassword(ctx, v, q) })
 }
 
@@ -118,7 +119,7 @@ func (s *service) login(
 		case res.AuthRevision != v.Revision:
 			continue
 		case res.Token == "":
-			if res.Token, err = s.cfg.Users.Tokens.Issue(user, res.AuthRevision); err != nil {
+			if res.Token, err = s.cfg.Users.Issue(ctx, user, res.AuthRevision); err != nil {
 				return nil, err
 			}
 		default:

@@ -35,6 +35,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 	ctx, cancel := context.WithCancel(st.Context())
 	defer cancel()
 	access.CallOf(ctx).KeepLogin()
+	access.NoteWatchStream(ctx)
 	out := &watchSender{st: st, metrics: s.cfg.Metrics, bundles: rpc.TakesBundles(st)}
 	interval := s.cfg.ProgressInterval
 	maxResponse, limit := int64(0), s.cfg.Memory

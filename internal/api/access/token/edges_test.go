@@ -55,7 +55,7 @@ func TestOnlyATTLWithoutTimeCausesAWarning(t *testing.T) {
 // The table of users then refuses it as outdated, so that the client logs in again.
 func TestAJWTMayHaveTheRevisionZero(t *testing.T) {
 	s := newSigned(t, "1h", quiet())
-	text, err := s.Issue("ann", 0)
+	text, err := s.Issue("ann", 0, "")
 	require.NoError(t, err)
 	id, err := s.Identify(t.Context(), text, 5)
 	require.NoError(t, err)

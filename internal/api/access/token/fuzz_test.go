@@ -32,7 +32,7 @@ func FuzzIdentify(f *testing.F) {
 	simple := newSimple(Config{TTL: time.Hour})
 	simple.Login("ann", known)
 	f.Cleanup(simple.Close)
-	good, err := jwt.Issue("ann", 9)
+	good, err := jwt.Issue("ann", 9, "")
 	require.NoError(f, err)
 	parts := strings.Split(good, ".")
 	plain := func(s string) string {

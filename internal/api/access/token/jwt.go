@@ -159,13 +159,33 @@ func parsePublic(m jwt.SigningMethod, pem []byte) (any, error) {
 func (s *signed) Prefix() (string, error) { return "", nil }
 
 // Issue implements Provider.
-func (s *signed) Issue(user string, revision uint64) (string, error) {
+func (s *signed) Issue(user string, revision uint64, previous string) (string, error) {
 	if s.private == nil {
 		return "", errVerifyOnly
 	}
-	return jwt.NewWithClaims(s.method, jwt.MapClaims{"username": user, "revision": revision,
-		"exp": time.Now().Add(s.ttl).Unix(), ownClaim: true}).
-		SignedString(s.private)
+	claims := jwt.MapClaims{"username": user, "revision": revision,
+		"exp": time.Now().Add(s.ttl).Unix(), ownClaim: true}
+	if unverifiedClaims(previous)["username"] == user {
+		claims[renewedClaim] = true
+	}
+	return jwt.NewWithClaims(s.method, claims).SignedString(s.private)
+}
+
+// renewedClaim marks a token whose login has carried an earlier token of the same user. It grants
+// nothing, and etcd and earlier releases ignore it.
+const renewedClaim = "cairn_renewed"
+
+// IsRenewed reports whether a JWT went to a client that had logged in as its user before.
+func IsRenewed(token string) bool { return unverifiedClaims(token)[renewedClaim] != nil }
+
+// unverifiedClaims returns nil if a text is no JWT.
+func unverifiedClaims(token string) jwt.MapClaims {
+	claims := jwt.MapClaims{}
+	_, _, err := jwt.NewParser().ParseUnverified(token, claims)
+	if err != nil {
+		return nil
+	}
+	return claims
 }
 
 // ownClaim marks the tokens that a cairn member has signed. etcd ignores it.
@@ -173,9 +193,8 @@ const ownClaim = "cairn"
 
 // OfOtherIssuer reports whether a token that Identify has accepted is a JWT without cairn's mark.
 func OfOtherIssuer(token string) bool {
-	claims := jwt.MapClaims{}
-	_, _, err := jwt.NewParser().ParseUnverified(token, claims)
-	return err == nil && claims[ownClaim] == nil
+	claims := unverifiedClaims(token)
+	return claims != nil && claims[ownClaim] == nil
 }
 
 // Identify implements Provider. The identity has the revision that the token contains.

@@ -29,7 +29,7 @@ func TestKeyOfOpenSSL(t *testing.T) {
 		p, err := New(Config{Options: "jwt,ttl=,sign-method=" + method + ",priv-key=" + file,
 			Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		require.NoError(t, err)
-		_, err = p.Issue("a", 1)
+		_, err = p.Issue("a", 1, "")
 		require.Equal(t, fits, err == nil)
 		require.Equal(t, !fits, strings.Contains(log.String(), file+" curve=P-256"))
 	}

@@ -102,7 +102,9 @@ func (s *simple) Prefix() (string, error) {
 }
 
 // Issue implements Provider. Simple tokens are made by the log entry of the login instead.
-func (s *simple) Issue(string, uint64) (string, error) { return "", wire.ErrInvalidAuthToken }
+func (s *simple) Issue(string, uint64, string) (string, error) {
+	return "", wire.ErrInvalidAuthToken
+}
 
 // ForClient implements Provider. If no token suits all members, those of cairn come first.
 func (s *simple) ForClient(token string) string {

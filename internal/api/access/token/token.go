@@ -21,8 +21,9 @@ type Provider interface {
 	// Prefix returns the first part of a new token. Every member completes the token when it
 	// applies the login. Prefix returns "" if Issue makes the tokens.
 	Prefix() (string, error)
-	// Issue makes a token for a user. revision is that of the table of users.
-	Issue(user string, revision uint64) (string, error)
+	// Issue makes a token for a user. revision is that of the table of users. previous is the token
+	// that the request for the login has carried, or "".
+	Issue(user string, revision uint64, previous string) (string, error)
 	// ForClient returns what the client gets for the token of a login that has been applied.
 	ForClient(token string) string
 	// Identify returns the user of a token. revision is the present revision of the table of users.
@@ -98,12 +99,14 @@ func New(cfg Config) (Provider, error) {
 // noTokens rejects all tokens.
 type noTokens struct{}
 
-func (noTokens) Prefix() (string, error)              { return "", nil }
-func (noTokens) Issue(string, uint64) (string, error) { return "", wire.ErrInvalidAuthToken }
-func (noTokens) ForClient(token string) string        { return token }
-func (noTokens) Login(string, string)                 {}
-func (noTokens) Logout(string)                        {}
-func (noTokens) Close()                               {}
+func (noTokens) Prefix() (string, error) { return "", nil }
+func (noTokens) Issue(string, uint64, string) (string, error) {
+	return "", wire.ErrInvalidAuthToken
+}
+func (noTokens) ForClient(token string) string { return token }
+func (noTokens) Login(string, string)          {}
+func (noTokens) Logout(string)                 {}
+func (noTokens) Close()                        {}
 
 func (noTokens) Identify(context.Context, string, uint64) (auth.Identity, error) {
 	return auth.Identity{}, wire.ErrInvalidAuthToken

@@ -139,7 +139,7 @@ func testJWT(t *testing.T) {
 			},
 		)
 		require.NoError(t, err, method)
-		token, err := p.Issue("ann", 9)
+		token, err := p.Issue("ann", 9, "")
 		require.NoError(t, err, method)
 		id, err := p.Identify(ctx, token, 12)
 		require.NoError(t, err, method)
@@ -173,7 +173,7 @@ func testJWT(t *testing.T) {
 		require.NoError(t, err)
 		_, err = only.Identify(ctx, token, 12)
 		require.NoError(t, err)
-		_, err = only.Issue("ann", 1)
+		_, err = only.Issue("ann", 1, "")
 		require.ErrorIs(t, err, errVerifyOnly)
 	}
 
@@ -181,7 +181,7 @@ func testJWT(t *testing.T) {
 	private, public := pair(t, rsaKey)
 	p, err := New(Config{Options: "jwt,sign-method=RS256,priv-key=" + private + ",ttl=1ns", Logger: quiet()})
 	require.NoError(t, err)
-	late, err := p.Issue("ann", 1)
+	late, err := p.Issue("ann", 1, "")
 	require.NoError(t, err)
 	time.Sleep(1100 * time.Millisecond)
 	pub, err := os.ReadFile(public)
@@ -189,7 +189,7 @@ func testJWT(t *testing.T) {
 	require.NoError(t, os.WriteFile(secret, pub, 0o600))
 	confused, err := New(Config{Options: "jwt,sign-method=HS256,priv-key=" + secret, Logger: quiet()})
 	require.NoError(t, err)
-	hmac, err := confused.Issue("root", 1)
+	hmac, err := confused.Issue("root", 1, "")
 	require.NoError(t, err)
 	part := func(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
 	none := part(
@@ -197,7 +197,7 @@ func testJWT(t *testing.T) {
 	) + "." + part(
 		`{"username":"root","revision":1,"exp":9999999999}`,
 	) + "."
-	nobody, err := p.Issue("", 1)
+	nobody, err := p.Issue("", 1, "")
 	require.NoError(t, err)
 	for name, token := range map[string]string{"expired": late, "signed with the public key": hmac,
 		"not signed": none, "nobody's": nobody,
