@@ -159,7 +159,7 @@ func (e episode) excuses(o outcome, u user, p plan) bool {
 	case e.kind == slowAll:
 		return false
 	case e.kind == cutAll && o.hasMetTwoSickMembers(u):
-		return o.begin <= e.to+notice
+		return o.end >= e.from+requestTimeout && o.begin <= e.to+notice // a short cut fails none
 	case o.what == event:
 		return hits && o.end <= e.backAt()+settle
 	case o.what == session:

@@ -106,6 +106,36 @@ func TestListsOutwaitAnElection(t *testing.T) {
 	})
 }
 
+// No member knows that the others are cut off, too. So each of them would send the list away.
+func TestListsOutwaitAShortCutOfAllMembers(t *testing.T) {
+	tellInBothForms(t, virtual.Features{}, func(t *testing.T, s *story, form readforms.Form) {
+		kv := clientv3.RetryKVClient(s.k)
+		time.Sleep(time.Second) // the client connects to all members
+		for _, m := range s.Members {
+			m.Isolate()
+		}
+		time.AfterFunc(4*time.Second, s.Repair)
+		s.together(60, func(i int) {
+			time.Sleep(time.Second + time.Duration(i)*50*time.Millisecond)
+			q := allPods()
+			q.Limit = int64(i) // a member takes an equal list for a second attempt
+			_, err := form.Read(s.within(callTimeout), kv, q)
+			assert.NoError(t, err, "list %d", i)
+		})
+	})
+}
+
+func TestListsLeaveAtOnceInALongIsolation(t *testing.T) {
+	tellInBothForms(t, virtual.Features{}, func(t *testing.T, s *story, form readforms.Form) {
+		s.Followers()[0].Isolate()
+		time.Sleep(10 * time.Second)
+		for range 30 {
+			s.ok(form.Read(s.within(500*time.Millisecond), clientv3.RetryKVClient(s.k), allPods()))
+			time.Sleep(300 * time.Millisecond)
+		}
+	})
+}
+
 func TestAListWithOneEndpointWaitsForItsMember(t *testing.T) {
 	tellInBothForms(t, virtual.Features{}, func(t *testing.T, s *story, form readforms.Form) {
 		m := s.Followers()[0]

@@ -68,8 +68,11 @@ func CallerOf(ctx context.Context) wire.Caller {
 	return wire.CallerStays
 }
 
+// goClientKey is metadata of each call of etcd's Go client, and of cairn's.
+const goClientKey = "client-api-version"
+
 // retries reports whether a call comes from etcd's Go client, or from cairn's.
-func retries(ctx context.Context) bool { return len(rpc.Metadata(ctx, "client-api-version")) > 0 }
+func retries(ctx context.Context) bool { return len(rpc.Metadata(ctx, goClientKey)) > 0 }
 
 // callKey is the same for all attempts of a call. They may use several connections.
 type callKey struct {

@@ -2,6 +2,8 @@ package v3
 
 import (
 	"context"
+	"math"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -16,6 +18,9 @@ import (
 
 // forgetResets covers the time for which a client is kept away, and its new connection.
 const forgetResets = 3 * stayAway
+
+// lastAttempt is the part of a deadline that a waiting call keeps for its second attempt.
+const lastAttempt = time.Second
 
 // redirectOf returns how a sick member sends a call of a method away. cairn's client repeats a
 // response in parts as often as any other read, and says so.
@@ -42,7 +47,11 @@ func (g *interceptor) handleOrReset(ctx context.Context, c *unaryCall,
 		return resp, err
 	}
 
-	for {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline || time.Until(deadline) <= lastAttempt {
+		deadline = time.Time{} // there is no time for another attempt, or this is that attempt
+	}
+	for waited := false; ; waited = true {
 		h, changed := g.cfg.Health.Health()
 		if h.Stage == wire.StageRecovering {
 			return g.handle(ctx, c, handler) // the member serves, so the attempt is saved
@@ -53,16 +62,61 @@ func (g *interceptor) handleOrReset(ctx context.Context, c *unaryCall,
 		}
 		// An election must not cost the second attempt: the next member might refuse it, too.
 		starts := g.trafficFacts().Obstacle() != ""
-		if starts || (h.Stage >= wire.StageLasting && h.Redirects()) {
+		leaves := starts || (h.Stage >= wire.StageLasting && h.Redirects())
+		if !leaves {
+			if !await(ctx, changed, g.RequestTimeout()) {
+				return g.handle(ctx, c, handler)
+			}
+			continue
+		}
+
+		g.keepAway(ctx)
+		var hold time.Duration
+		if !starts && h.Cause == wire.CauseNoQuorum && !needsLeader(ctx) {
+			hold = g.holdBeforeReset(deadline)
+		}
+		if hold <= 0 {
+			if waited {
+				drainSuccessors(ctx)
+			}
 			g.noteReset(ctx, key)
-			g.keepAway(ctx)
 			partsIn(ctx).reset = true
 			return nil, err
 		}
-		if !await(ctx, changed, g.RequestTimeout()) {
+		await(ctx, changed, hold)
+		if ctx.Err() != nil {
 			return g.handle(ctx, c, handler)
 		}
 	}
+}
+
+// drainSuccessors ends the connection that the client may have opened while its call has waited.
+// The second attempt would come back on it, unless the client learns of that before the reset.
+// Another call may have drained it just now, so there is always one pause.
+func drainSuccessors(ctx context.Context) {
+	call := rpc.CallOf(ctx)
+	if call == nil {
+		return
+	}
+	call.DrainSuccessors(goClientKey)
+	for again := true; again && ctx.Err() == nil; again = call.DrainSuccessors(goClientKey) {
+		time.Sleep(progressWithin)
+	}
+}
+
+// holdBeforeReset returns how long a call still waits for a quorum. A member that hears no other
+// one cannot know whether they are better off. If they are not, the second attempt is reset, too,
+// and the call fails in an outage that it could outwait. So calls wait until the outage has lasted
+// for a request timeout. Only a deadline ends that sooner, if it is not zero.
+func (g *interceptor) holdBeforeReset(deadline time.Time) time.Duration {
+	hold := g.RequestTimeout()
+	if age := g.movable.sickFor(); age != math.MaxInt64 { // otherwise it has only just begun
+		hold -= age
+	}
+	if !deadline.IsZero() {
+		hold = min(hold, time.Until(deadline)-lastAttempt)
+	}
+	return hold
 }
 
 // awaitLogin waits for a login that this member has not applied, and returns a refusal if the
