@@ -45,7 +45,7 @@ type Start struct {
 
 	// Apply sets Dropped to the peer URLs of the members before this start has removed the others.
 	Dropped []string
-	// Apply sets firstStart if the cluster is new or restored, and has not run yet.
+	// Apply sets firstStart if a restore or a take-over has brought users, and has not run yet.
 	firstStart bool
 }
 
@@ -111,7 +111,9 @@ func (p *Process) localFacts(
 // Apply carries a decision out on the open log. It notes force-new-cluster last: if a crash comes
 // before that, the member is alone, and a repetition does no harm.
 func (p *Process) Apply(start *Start, log *wal.Log, read *wal.Recovered, v *machine.View) error {
-	start.firstStart = start.Mode != Join && read.HardState.GetTerm() <= machine.FoundingTerm
+	// The term alone does not tell: a member that has not reached a leader yet has no later one,
+	// either, but its cluster may have served for years.
+	start.firstStart = read.HardState.GetTerm() <= machine.FoundingTerm && len(v.Auth.Users()) > 0
 	if start.QuorumReturned {
 		p.Log.Warn("the cluster has a quorum again: starting without a recovery")
 	}

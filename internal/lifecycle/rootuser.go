@@ -31,7 +31,7 @@ type authFacts struct {
 	edited    bool // root has its role, and somebody else than enableAuth has changed the users
 	used      bool // a client has written to the store, or may be reading it
 
-	firstStart bool // of a new or restored cluster
+	firstStart bool // of restored data that have users
 	onlyIfNew  bool // the password is that of ETCD_ROOT_PASSWORD
 }
 

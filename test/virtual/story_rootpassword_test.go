@@ -3,12 +3,14 @@
 package virtual_test
 
 import (
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -80,4 +82,29 @@ func TestWhichClusterALatePasswordCloses(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestANewMemberThatRestartsWithAnEmptyLogClosesNoCluster(t *testing.T) {
+	tell(t, virtual.Features{Distance: 50 * time.Millisecond}, func(t *testing.T, s *story) {
+		time.Sleep(10 * time.Second) // a new member needs stable connections
+		s.ok(s.k.UserAdd(s.ctx, "root", "old"))
+		s.ok(s.k.UserGrantRole(s.ctx, "root", "root"))
+		s.ok(s.k.UserAdd(s.ctx, "app", virtual.Password))
+		s.ok(s.k.UserDelete(s.ctx, "app"))
+		added := s.Add()
+		s.ok(s.k.MemberAdd(s.ctx, []string{added.PeerURL()}))
+		time.Sleep(time.Second)
+
+		s.Configure = func(_ *virtual.Member, cfg *config.Config) { cfg.RootPassword = "new" }
+		added.Start()
+		dir := added.Dir()
+		require.Eventually(t, func() bool { // the leader's first message takes longer
+			hasLog, err := wal.Exists(dir.FS, filepath.Join(dir.Path, "member", "wal"))
+			return hasLog && err == nil
+		}, time.Minute, time.Millisecond)
+		added.Crash()
+
+		s.start(added)
+		require.False(t, s.hasAuth())
+	})
 }
