@@ -59,3 +59,16 @@ func TestNotesWithTheLimitOfTheIndex(t *testing.T) {
 	require.Equal(t, notes.Notes{RaisedNoSpace: true, ReachedIndexLimit: 64 << 20}, got)
 	require.False(t, got.Equal(notes.Notes{RaisedNoSpace: true}), "a new limit has to be saved")
 }
+
+func TestNotesWithTheTimeOfTheLastCheck(t *testing.T) {
+	fixture, err := os.ReadFile("testdata/notes-1-checked")
+	require.NoError(t, err)
+	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
+	require.NoError(t, d.now().Create())
+	require.NoError(t, vfs.WriteFile(d.FS, filepath.Join(d.now().Home, notesFile), fixture))
+
+	got, err := d.Notes(7)
+	require.NoError(t, err)
+	require.Equal(t, notes.Notes{CheckedAt: 1798761600}, got)
+	require.False(t, got.Equal(notes.Notes{}), "a new time has to be saved")
+}

@@ -16,7 +16,7 @@ import (
 )
 
 // 0.7.0 gets no gRPC handshake from a member that waits. It also does not know the survivor's own
-// address in member/dropped and in a Presence, or the limit of the index in member/notes.
+// address in member/dropped and in a Presence, or the newer fields of member/notes.
 func TestARecoveryBesideRelease070AndBack(t *testing.T) {
 	heavy(t)
 	old, err := release.Build("0.7.0")
@@ -53,7 +53,7 @@ func TestARecoveryBesideRelease070AndBack(t *testing.T) {
 	dropped, err := dir.Dropped()
 	require.NoError(t, err)
 	require.Contains(t, dropped, survivor.PeerURL())
-	require.NoError(t, dir.SaveNotes(id, notes.Notes{ReachedIndexLimit: 64 << 20}))
+	require.NoError(t, dir.SaveNotes(id, notes.Notes{ReachedIndexLimit: 64 << 20, CheckedAt: 1}))
 	survivor.Program = old
 	survivor.Start()
 	f.hasFirstKey(survivor)
