@@ -62,3 +62,30 @@ func TestAnUncachedReadNeitherUsesNorFillsThePageCache(t *testing.T) {
 	read(f)
 	require.GreaterOrEqual(t, read(plain), size, "the cache has stayed empty")
 }
+
+// oddlyAligned is a file whose system accepts O_DIRECT, but refuses each read with it.
+type oddlyAligned struct{ File }
+
+func (f oddlyAligned) ReadAt(p []byte, offset int64) (int, error) {
+	flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
+	if err != nil || flags&unix.O_DIRECT != 0 {
+		return 0, &os.PathError{Op: "read", Err: unix.EINVAL}
+	}
+	return f.File.ReadAt(p, offset)
+}
+
+func TestAFileSystemWithAnotherAlignmentIsReadThroughTheCache(t *testing.T) {
+	path, content := randomFile(t, 10_000)
+	f, err := NewUncachedReader(t.Context(), nil).Open(OS(), path)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, f.Close()) }()
+	if !f.direct {
+		t.Skip("the temporary directory has no direct reads")
+	}
+	f.File = oddlyAligned{f.File}
+
+	got := make([]byte, len(content))
+	_, err = f.ReadAt(got, 0)
+	require.NoError(t, err)
+	require.Equal(t, content, got)
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
@@ -189,4 +190,45 @@ func TestAFileThatVerifyHasOpenIsRemovedLater(t *testing.T) {
 	require.NoError(t, err)
 	_, err = v.fs.Stat(path)
 	require.True(t, vfs.IsNotExist(err), err)
+}
+
+// verifyWhileReplacing calls replace before the first read of a file, and then damages that file.
+func (v *verifiedEngine) verifyWhileReplacing(path string, replace func()) error {
+	replaced := false
+	err := v.Verify(vfs.NewUncachedReader(v.t.Context(), func() diskqueue.Debt {
+		if v.catalog.pinned == path && !replaced { // only this goroutine changes pinned
+			replaced = true
+			replace()
+			require.True(v.t, v.flip(path, 10))
+		}
+		return 0
+	}))
+	require.True(v.t, replaced)
+	return err
+}
+
+func TestAFaultInAReplacedTableIsNoDamage(t *testing.T) {
+	v := openVerified(t, vfstest.NewMemory())
+	overwrite := func() {
+		b := v.NewBatch()
+		b.Set(engine.Key, []byte("k"), nil)
+		require.NoError(t, v.Commit(b))
+		require.NoError(t, v.Flush())
+	}
+	overwrite()
+	require.NoError(t, v.verifyWhileReplacing(v.file(".sst"), func() {
+		overwrite()
+		require.NoError(t, v.compact(t.Context(), allKeys.lo, allKeys.hi))
+	}))
+	require.Nil(t, v.told.Load())
+}
+
+func TestAFaultInAReplacedManifestIsNoDamage(t *testing.T) {
+	v := openVerified(t, vfstest.NewMemory())
+	require.NoError(t, v.verifyWhileReplacing(v.file(manifestPrefix), func() {
+		next, err := v.opts.FS.Create("db/"+manifestPrefix+"999999", vfs.Unspecified)
+		require.NoError(t, err)
+		require.NoError(t, next.Close())
+	}))
+	require.Nil(t, v.told.Load())
 }
