@@ -1,9 +1,9 @@
 // Package resolver lets gRPC find the instances of a service by its name. The target etcd:///shop
 // stands for the endpoints that package endpoints has registered for the service "shop".
 //
-// While a service has no instance, calls fail with the code Unavailable. With grpc.WaitForReady,
-// they wait for one. The error names the service, and so does a warning in the log of the client.
-// The policy round_robin has its own text once it has had an instance: "no children to pick from".
+// Calls wait for the first instance of a service, so a caller may start before its servers. After
+// the last instance has left, calls fail with the code Unavailable, unless they have
+// grpc.WaitForReady. In both cases, a warning in the log of the client names the service.
 package resolver
 
 import (
@@ -24,13 +24,8 @@ import (
 	"github.com/cairn-kv/cairn/client/naming/endpoints"
 )
 
-const (
-	// retry is the pause after a list of endpoints could not be read.
-	retry = time.Second
-	// firstInstanceWait is how long the first calls wait if the service has no instance. A program
-	// may start a server and its caller at the same moment.
-	firstInstanceWait = 500 * time.Millisecond
-)
+// retry is the pause after a list of endpoints could not be read.
+const retry = time.Second
 
 type builder struct{ c *client.Client }
 
@@ -72,7 +67,7 @@ type following struct {
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 
-	hasInstances bool // in the last state that gRPC has got
+	resolved bool // gRPC has got a state or an error, so its calls do not wait for the resolver
 }
 
 func (r *following) ResolveNow(resolver.ResolveNowOptions) {}
@@ -85,6 +80,7 @@ func (r *following) Close() {
 func (r *following) run() {
 	for r.ctx.Err() == nil {
 		if err := r.follow(); err != nil && r.ctx.Err() == nil {
+			r.resolved = true
 			r.cc.ReportError(err)
 		}
 		select {
@@ -103,40 +99,38 @@ func (r *following) follow() error {
 		return err
 	}
 	all := endpoints.Key2EndpointMap{}
-	noFirstList := time.After(firstInstanceWait) // the channel sends no empty list
-	for {
-		select {
-		case updates, open := <-changes:
-			if !open {
-				return errors.New("the watch for the endpoints has ended")
-			}
-			noFirstList = nil
-			for _, u := range updates {
-				if u.Op == endpoints.Delete {
-					delete(all, u.Key)
-				} else {
-					all[u.Key] = u.Endpoint
-				}
-			}
-		case <-noFirstList:
-			if len(changes) > 0 {
-				continue // this process was paused, and the list is there
+	if len(changes) == 0 { // the channel has the first list at once, unless that is empty
+		r.publish(all)
+	}
+	for updates := range changes {
+		for _, u := range updates {
+			if u.Op == endpoints.Delete {
+				delete(all, u.Key)
+			} else {
+				all[u.Key] = u.Endpoint
 			}
 		}
 		r.publish(all)
 	}
+	return errors.New("the watch for the endpoints has ended")
 }
 
-// publish gives gRPC the instances, or the reason why calls fail.
+// publish gives gRPC the instances, or the reason why there are none.
+//
+// Before the first instance, the reason goes only to the log, because an error would end the calls
+// that wait. A service config with waitForReady would keep them waiting, but gRPC would then never
+// return to the program's default config.
 func (r *following) publish(all endpoints.Key2EndpointMap) {
-	// Without a first state, gRPC has no policy yet that would replace the text of the error.
-	if len(all) > 0 || r.hasInstances {
+	r.resolved = r.resolved || len(all) > 0
+	if r.resolved {
 		_ = r.cc.UpdateState(state(all)) // an error asks for another resolution, and none is newer
 	}
-	r.hasInstances = len(all) > 0
-	if !r.hasInstances {
-		err := fmt.Errorf("no instance of the service %q is registered", r.service)
-		r.c.GetLogger().Warn(err.Error())
+	if len(all) > 0 {
+		return
+	}
+	err := fmt.Errorf("no instance of the service %q is registered", r.service)
+	r.c.GetLogger().Warn(err.Error())
+	if r.resolved {
 		r.cc.ReportError(err)
 	}
 }

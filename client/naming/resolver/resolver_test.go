@@ -80,19 +80,17 @@ func TestACallToAServiceWithoutInstancesSaysSo(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newShopCaller(t, policy)
-			err := s.call()
-			require.Equal(t, codes.Unavailable, status.Code(err))
-			require.ErrorContains(t, err, noInstance)
-			err = s.call(grpc.WaitForReady(true))
-			require.Equal(t, codes.DeadlineExceeded, status.Code(err))
-			require.ErrorContains(t, err, noInstance)
+			require.Equal(t, codes.DeadlineExceeded, status.Code(s.call()))
+			require.Equal(t, 1, s.logs.FilterMessage(noInstance).Len())
 
 			s.registerAfter(5 * time.Second)
 			require.NoError(t, s.call(grpc.WaitForReady(true)))
-			_, err = s.c.Delete(t.Context(), "shop/a")
+			_, err := s.c.Delete(t.Context(), "shop/a")
 			require.NoError(t, err)
 			synctest.Wait()
-			require.ErrorContains(t, s.call(), afterTheLast)
+			err = s.call()
+			require.Equal(t, codes.Unavailable, status.Code(err))
+			require.ErrorContains(t, err, afterTheLast)
 			require.Equal(t, 2, s.logs.FilterMessage(noInstance).Len())
 
 			s.registerAfter(5 * time.Second)
@@ -101,10 +99,24 @@ func TestACallToAServiceWithoutInstancesSaysSo(t *testing.T) {
 	}
 }
 
-func TestTheFirstCallWaitsForAServerThatStartsWithIt(t *testing.T) {
+func TestACallerMayStartBeforeItsServer(t *testing.T) {
+	for _, policy := range []string{"pick_first", "round_robin"} {
+		for _, opts := range [][]grpc.CallOption{nil, {grpc.WaitForReady(false)}} {
+			synctest.Test(t, func(t *testing.T) {
+				s := newShopCaller(t, policy)
+				s.registerAfter(9 * time.Second)
+				require.NoError(t, s.call(opts...))
+			})
+		}
+	}
+}
+
+func TestAServiceWithAnInstanceGetsNoWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newShopCaller(t, "round_robin")
-		s.registerAfter(100 * time.Millisecond)
+		s.registerAfter(0)
+		time.Sleep(time.Second)
 		require.NoError(t, s.call())
+		require.Zero(t, s.logs.Len())
 	})
 }
