@@ -373,3 +373,38 @@ func TestALateUnlockDoesNotFreeTheNextLock(t *testing.T) {
 	require.Equal(t, concurrency.ErrLocked,
 		concurrency.NewMutex(session(t, c), "l").TryLock(timeout(t)))
 }
+
+// The work of a leader often ends with its context, before the deferred Resign.
+func TestResignAfterAKnownLossNeedsNoServer(t *testing.T) {
+	_, c := setup(t)
+	e := concurrency.NewElection(session(t, c), "e")
+	ctx, cancel := context.WithCancel(timeout(t))
+	defer cancel()
+	require.NoError(t, e.Campaign(ctx, "a"))
+	_, err := c.Delete(ctx, e.Key())
+	require.NoError(t, err)
+	require.Equal(t, concurrency.ErrElectionNotLeader, e.Proclaim(ctx, "b"))
+	cancel()
+	require.NoError(t, e.Resign(ctx))
+}
+
+// The key of a waiter is deleted, and its session enters the queue again, behind another session.
+func TestAWaiterDoesNotTakeALaterKeyForItsOwn(t *testing.T) {
+	s, c := setup(t)
+	wait := watching(t, s)
+	holder, our := concurrency.NewMutex(session(t, c), "l"), session(t, c)
+	require.NoError(t, holder.Lock(timeout(t)))
+	result := make(chan error, 1)
+	go func() { result <- concurrency.NewMutex(our, "l").Lock(timeout(t)) }()
+	wait(1)
+
+	key := fmt.Sprintf("l/%x", our.Lease())
+	_, err := c.Delete(timeout(t), key)
+	require.NoError(t, err)
+	for _, next := range []client.LeaseID{session(t, c).Lease(), our.Lease()} {
+		_, err = c.Put(timeout(t), fmt.Sprintf("l/%x", next), "", client.WithLease(next))
+		require.NoError(t, err)
+	}
+	require.NoError(t, holder.Unlock(timeout(t)))
+	require.Equal(t, concurrency.ErrSessionExpired, <-result)
+}

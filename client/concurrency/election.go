@@ -88,10 +88,10 @@ func (e *Election) Proclaim(ctx context.Context, val string) error {
 // Resign gives up the leadership. It does nothing if the session does not lead. After an error, the
 // key may still keep others from leading: call Resign again, or close the session.
 func (e *Election) Resign(ctx context.Context) error {
-	e.lead = false
-	if e.place.rev <= 0 {
+	if !e.lead && !e.place.giving {
 		return nil
 	}
+	e.lead = false
 	hdr, err := e.place.give(ctx)
 	if err == nil {
 		e.hdr = hdr
