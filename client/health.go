@@ -50,7 +50,7 @@ type server struct {
 	early   net.Conn  // the newest early one, which may still carry streams
 	streams int       // open streams
 	heard   time.Time // of the last answer
-	quiet   time.Time // since when unary calls have got no answer, zero if the last one got one
+	quiet   time.Time // since when calls or renewals have got no answer, zero after an answer
 	refused bool      // the last answer was that the server has no leader, or no majority
 	err     error     // the last reason why it did not work, nil since it has worked again
 	probing bool
@@ -78,10 +78,16 @@ type servers struct {
 	all    map[string]*server // by the address that is dialed
 	asleep bool
 	warned int64 // answers+1 when the last warning was written
+
+	// streamsOK ends, and is replaced, when a server with streams is left out.
+	streamsOK  context.Context
+	endStreams context.CancelFunc
 }
 
 func newServers(c *Client) *servers {
-	return &servers{c: c, wake: make(chan struct{}, 1), all: map[string]*server{}, asleep: true}
+	s := &servers{c: c, wake: make(chan struct{}, 1), all: map[string]*server{}, asleep: true}
+	s.streamsOK, s.endStreams = context.WithCancel(context.Background())
+	return s
 }
 
 func (s *servers) get(addr string) *server {
@@ -166,6 +172,27 @@ func (s *servers) begin(sv *server, stream bool) func(balancer.DoneInfo) {
 			s.works(sv)
 		}
 	}
+}
+
+// suspectStreams notes that a request on a stream has waited for its response since a time. The
+// caller does not know the server of its stream, so each one with a stream has to answer a probe.
+func (s *servers) suspectStreams(since time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sv := range s.all {
+		if sv.streams > 0 && sv.quiet.IsZero() {
+			sv.quiet = since
+			s.rouse()
+		}
+	}
+}
+
+// afterLeaveOut calls endStream when a server with streams is left out. leaveOut cannot close a
+// connection that the program's own dialer has made.
+func (s *servers) afterLeaveOut(endStream func()) (stop func() bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return context.AfterFunc(s.streamsOK, endStream)
 }
 
 // works notes that a server has answered. The caller holds s.mu.
@@ -356,6 +383,10 @@ func (s *servers) leaveOut(sv *server, err error, now time.Time) {
 	sv.refused, sv.quiet = false, time.Time{}
 	s.c.logger().Warn("an endpoint does not answer, so calls go to others", "endpoint", sv.addr,
 		"error", err)
+	if sv.streams > 0 {
+		s.endStreams()
+		s.streamsOK, s.endStreams = context.WithCancel(context.Background())
+	}
 	for _, conn := range []net.Conn{sv.conn, sv.early} {
 		if conn != nil {
 			_ = conn.Close() // gRPC connects again

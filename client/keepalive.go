@@ -163,9 +163,15 @@ func (l *lessor) waitClosedStream(pause time.Duration) {
 	l.takeDue(time.Now(), false)
 }
 
+// hasServers is false for a lessor without a client, or whose client has no connection.
+func (l *lessor) hasServers() bool { return l.c != nil && l.c.servers != nil }
+
 // serveStream opens one stream and uses it until it breaks.
 func (l *lessor) serveStream() error {
 	ctx, cancel := context.WithCancel(l.ctx)
+	if l.hasServers() {
+		defer l.c.servers.afterLeaveOut(cancel)()
+	}
 	sending := make(chan struct{})
 	var stream pb.Lease_LeaseKeepAliveClient
 	// The sender also expires leases while the stream waits for a connection.
@@ -244,6 +250,10 @@ func (l *lessor) takeDue(now time.Time, open bool) (ids []LeaseID, next time.Tim
 			r.due = r.deadline // a new stream makes it due again
 			heap.Fix(&l.byTime, r.index)
 		default:
+			if len(r.sent) > 0 && l.hasServers() {
+				// A short TTL ends before the pings of gRPC notice a silent server.
+				l.c.servers.suspectStreams(r.sent[len(r.sent)-1])
+			}
 			ids = append(ids, r.id)
 			r.sent = append(r.sent, now)
 			r.due = now.Add(r.resend)
