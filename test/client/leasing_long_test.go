@@ -151,7 +151,7 @@ func newSlow(t *testing.T, s *cairntest.Server) (client.KV, *between) {
 // The answer to a read comes after a write of the same client has begun and ended.
 func TestAReadThatAWriteOvertakes(t *testing.T) {
 	kv, b := newSlow(t, cairntest.New(t))
-	_, err := kv.Put(soon(t), "k", "2")
+	_, err := kv.Put(soon(t), "k", "2", client.WithIgnoreLease()) // the next read asks the server
 	require.NoError(t, err)
 	direct := b.do
 	read := make(chan string)
