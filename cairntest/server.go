@@ -28,6 +28,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	settings "github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/wire/callstream"
 )
 
 const (
@@ -185,8 +186,10 @@ func (c *Cluster) dial() *client.Client {
 
 func dial(t testing.TB, endpoints ...string) *client.Client {
 	t.Helper()
+	// Without Blind, the option would turn off the call streams that a client in production uses.
+	mark := callstream.Blind{DialOption: grpc.WithChainStreamInterceptor(markOwnStream)}
 	c, err := client.New(client.Config{Endpoints: endpoints, Log: slog.New(slog.DiscardHandler),
-		DialOptions: []grpc.DialOption{grpc.WithChainStreamInterceptor(markOwnStream)}})
+		DialOptions: []grpc.DialOption{mark}})
 	if err != nil {
 		t.Fatal(err)
 	}
