@@ -15,9 +15,13 @@ func TestCallStreamsToSeveralServers(t *testing.T) {
 	cluster := cairntest.NewCluster(t, 3)
 	c := cluster.Client()
 	warm(t, c, cluster.Members...)
-	c.SetEndpoints(cluster.Members[1].Endpoint())
-	awaitNoCallStream(t, cluster.Members[0], cluster.Members[2])
-	require.Equal(t, 1, callStreams(t, cluster.Members[1]))
+	c.SetEndpoints(cluster.Members[1].Endpoint(), cluster.Members[2].Endpoint())
+	awaitNoCallStream(t, cluster.Members[0])
+	require.Equal(t, 2, callStreams(t, cluster.Members[1:]...))
+
+	c.SetEndpoints(cluster.Members[1].Endpoint()) // the only endpoint gets a new, early connection
+	awaitNoCallStream(t, cluster.Members[2])
+	warm(t, c, cluster.Members[1])
 	_, err := c.Put(soon(t), "a", "b")
 	require.NoError(t, err)
 }
