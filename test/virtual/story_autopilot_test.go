@@ -174,7 +174,9 @@ func TestAutopilotGrowsFromASmallMember(t *testing.T) {
 		s.put("first", "1")
 		learner := s.Members[1]
 		require.NoError(t, learner.Await())
-		require.True(t, s.status(learner).IsLearner)
+		status, err := s.Cairn(learner.URL()).Status(s.ctx, learner.URL()) // etcd's client waits
+		require.NoError(t, err)
+		require.True(t, status.IsLearner)
 		response := <-s.at(learner).Watch(s.ctx, "first", clientv3.WithRev(1))
 		require.NoError(t, response.Err())
 		require.Len(t, response.Events, 1)

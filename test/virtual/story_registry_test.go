@@ -35,7 +35,9 @@ func TestRenewalsThatShareRoundsKeepTheirLeases(t *testing.T) {
 				leader := s.at(s.Leader())
 				began := time.Now()
 				s.ok(leader.KeepAliveOnce(s.ctx, sessions[3].Lease()))
-				require.Less(t, time.Since(began), 2*c.distance+5*time.Millisecond, "a single one")
+				// Like each read, it may wait for an eighth of a round trip until its round begins.
+				roundTrip := 2 * c.distance
+				require.Less(t, time.Since(began), roundTrip+roundTrip/8+5*time.Millisecond)
 
 				s.ok(leader.MoveLeader(s.ctx, s.id(s.Followers()[0])))
 				time.Sleep(20 * time.Second)
