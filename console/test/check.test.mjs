@@ -25,6 +25,7 @@ test("a broken value gets the line of its error", async () => {
 
 test("what programs read is valid", async () => {
   for (const [format, text] of [
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: it is a placeholder in the YAML
     ["yaml", "base: &b {a: 1}\nc:\n  <<: *b\n  d: !Ref x\n---\n- ${HOME}\n"],
     ["yaml", ""],
     ["toml", "big = 9223372036854775807\r\n[[a]]\r\nb = 1979-05-27\r\n"],
