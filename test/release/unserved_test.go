@@ -33,11 +33,16 @@ func askFiles(t *testing.T, d datadir.Dir, want answers) answers {
 		require.NoError(t, json.Unmarshal([]byte(text), &stored))
 		of := stored[0].Cluster
 		var revisions []any
-		for _, r := range must(d.Notes(of))(t).Revisions {
+		saved := must(d.Notes(of))(t)
+		for _, r := range saved.Revisions {
 			revisions = append(revisions,
 				map[string]any{"revision": r.Revision, "ageMillis": r.AgeMillis})
 		}
-		a.add("file notes", map[string]any{"cluster": of, "revisions": revisions})
+		file := map[string]any{"cluster": of, "revisions": revisions}
+		if saved.CheckedAt != 0 { // up to 0.8.0, the file lacks it
+			file["checkedAt"] = saved.CheckedAt
+		}
+		a.add("file notes", file)
 	}
 	a.add("file dropped", sortedURLs(must(d.Dropped())(t)...))
 	if o := must(d.Offer())(t); o != nil {
