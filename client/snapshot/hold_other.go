@@ -1,8 +1,6 @@
-//go:build !unix || aix || solaris
+//go:build (!unix && !windows) || aix || solaris
 
 package snapshot
 
-import "runtime"
-
-// hold needs no lock on Windows, which refuses to remove a file that is open.
-func hold(string, bool) (release func(), ok bool) { return func() {}, runtime.GOOS == "windows" }
+// hold has no lock on this system, so no run removes the file of another one.
+func hold(string, bool) (release func(), ok bool) { return func() {}, false }
