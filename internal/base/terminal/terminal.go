@@ -25,13 +25,20 @@ func Is(w any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
+// TakesEscapes reports whether w is a terminal that obeys escape sequences. Call it before you
+// write one: on Windows, it also turns them on.
+func TakesEscapes(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && Is(f) && enableEscapes(f)
+}
+
 // HasColours reports whether w shows colours. NO_COLOR turns them off. CLICOLOR_FORCE turns them on
 // for a file or a pipe, too.
 func HasColours(w io.Writer) bool {
 	if os.Getenv("NO_COLOR") != "" {
 		return false
 	}
-	return os.Getenv("CLICOLOR_FORCE") != "" || Is(w) && os.Getenv("TERM") != "dumb"
+	return (TakesEscapes(w) && os.Getenv("TERM") != "dumb") || os.Getenv("CLICOLOR_FORCE") != ""
 }
 
 // Paint returns a function that gives a text a colour if w shows colours.

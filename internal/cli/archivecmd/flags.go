@@ -116,7 +116,7 @@ type StatusLine struct {
 
 // NewStatusLine takes the time between two lines in a log.
 func NewStatusLine(w io.Writer, every time.Duration) *StatusLine {
-	l := &StatusLine{w: w, terminal: terminal.Is(w), every: every, last: time.Now()}
+	l := &StatusLine{w: w, terminal: terminal.TakesEscapes(w), every: every, last: time.Now()}
 	if l.terminal {
 		l.every = 300 * time.Millisecond
 	}

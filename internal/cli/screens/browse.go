@@ -35,7 +35,7 @@ It changes nothing. Press ? for the keys. It needs a server that runs cairn.`,
 				return err
 			}
 			defer c.Close()
-			if !terminal.Is(a.Stdin) || !terminal.Is(a.Stdout) {
+			if !terminal.Is(a.Stdin) || !terminal.TakesEscapes(a.Stdout) {
 				return etcdctl.BadArgs("browse needs a terminal; for scripts, there is: get --prefix")
 			}
 			b := &browser{browseScreen: &browseScreen{}, client: c,

@@ -65,7 +65,7 @@ It needs a server that runs cairn, and does not count keys of the v2 API.`,
 			m.descend = len(args) == 0 && !namespaces && !a.WantsJSON()
 			t := &top{topScreen: m, client: inspectpb.NewInspectClient(c.ActiveConnection()),
 				within: a.Timeout()}
-			if !once && !a.WantsJSON() && terminal.Is(a.Stdin) && terminal.Is(a.Stdout) {
+			if !once && !a.WantsJSON() && terminal.Is(a.Stdin) && terminal.TakesEscapes(a.Stdout) {
 				ctx, cancel := a.Interruptible(cmd.Context())
 				defer cancel()
 				return showScreen(ctx, t, a.Stdin.(*os.File), a.Stdout.(*os.File))
