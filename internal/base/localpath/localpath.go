@@ -19,6 +19,18 @@ const (
 // urlStart matches a scheme, but no drive of Windows. Other tools write "s3:" without slashes.
 var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]+://|s3:)`)
 
+// driveInURL matches the start of the path in file:///C:/dir.
+var driveInURL = regexp.MustCompile(`^/[A-Za-z]:[/\\]`)
+
+// OfFileURL returns the local path for the path of a file URL. On Windows, the slash before a drive
+// belongs only to the URL.
+func OfFileURL(goos, path string) string {
+	if goos == "windows" && driveInURL.MatchString(path) {
+		return path[1:]
+	}
+	return path
+}
+
 // Check returns an error if a path is a URL. subject is the option or the command that takes the
 // path. The error has only the scheme, because the rest of a URL may have a password.
 func Check(subject, path, advice string) error {

@@ -28,3 +28,11 @@ func TestAFolderWithTheNameOfAURL(t *testing.T) {
 	require.NoError(t, CheckUnlessInUse("--to", "s3://b/p", CopyLater))
 	require.Error(t, CheckUnlessInUse("--to", "s3://b/other", CopyLater))
 }
+
+func TestOnlyADriveOfWindowsLosesTheSlashOfItsURL(t *testing.T) {
+	require.Equal(t, "C:/dir", OfFileURL("windows", "/C:/dir"))
+	require.Equal(t, `d:\dir`, OfFileURL("windows", `/d:\dir`))
+	require.Equal(t, "C:/dir", OfFileURL("windows", "C:/dir"))
+	require.Equal(t, "/dir/C:/a", OfFileURL("windows", "/dir/C:/a"))
+	require.Equal(t, "/C:/dir", OfFileURL("linux", "/C:/dir"))
+}

@@ -11,10 +11,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
@@ -97,7 +99,7 @@ func (l *Log) open(name string, rotate *Rotation) (io.Writer, error) {
 	}
 	if u, err := url.Parse(name); err == nil && u.Scheme == "file" && u.Path != "" &&
 		(u.Host == "" || u.Host == "localhost") {
-		name = u.Path
+		name = localpath.OfFileURL(runtime.GOOS, u.Path)
 	}
 	if rotate != nil {
 		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {

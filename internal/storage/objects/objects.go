@@ -6,7 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 )
 
 // Errors that callers can tell apart.
@@ -79,7 +82,7 @@ func Parse(url string) (Location, error) {
 	case !isURL && url != "" && !strings.HasPrefix(url, "s3:"):
 		return Location{Path: url}, nil
 	case scheme == "file" && rest != "":
-		return Location{Path: rest}, nil
+		return Location{Path: localpath.OfFileURL(runtime.GOOS, rest)}, nil
 	case strings.ContainsAny(bucket, ":@"): // the message must not repeat a secret
 		return Location{}, errors.New("name only s3://BUCKET/PREFIX: set " +
 			"AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the rest")
