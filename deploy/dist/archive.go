@@ -108,7 +108,7 @@ func sorted(files []file) []file {
 }
 
 // archive packs the program for people who install it by hand. As in the archives of etcd, a
-// directory has the programs etcd, etcdctl and etcdutl.
+// directory has the programs etcd, etcdctl and etcdutl. On Windows, a script makes them.
 func (r *release) archive(t target, program string) error {
 	dir := "cairn-" + r.version + "-" + t.String()
 	ours := dir + "/cairn"
@@ -133,6 +133,8 @@ func (r *release) archive(t target, program string) error {
 		for _, name := range etcdNames {
 			files = append(files, link(dir+"/"+name, "cairn"))
 		}
+	} else {
+		files = append(files, text(dir+"/"+namesScriptFile, namesScript()))
 	}
 	b, err := pack(files, r.time)
 	if err != nil {
@@ -143,3 +145,21 @@ func (r *release) archive(t target, program string) error {
 
 // etcdNames are the programs of etcd that cairn replaces. It looks at the name it is called by.
 var etcdNames = []string{"etcd", "etcdctl", "etcdutl"}
+
+const namesScriptFile = "make-etcd-names.cmd"
+
+// namesScript returns a script for Windows that copies the program to etcdNames. A zip has no
+// links, and with the copies in it, it would be four times as large.
+func namesScript() string {
+	lines := []string{"@echo off"}
+	for _, name := range etcdNames {
+		lines = append(lines,
+			`copy /b /y "%~dp0cairn.exe" "%~dp0`+name+`.exe" >nul`, // %~dp0 is the script's folder
+			"if errorlevel 1 (",
+			"  echo Could not write "+name+".exe. Stop it if it runs, and try again.",
+			"  exit /b 1",
+			")",
+			"echo Made "+name+".exe")
+	}
+	return strings.Join(lines, "\r\n") + "\r\n"
+}
