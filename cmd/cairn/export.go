@@ -66,9 +66,9 @@ func export(args []string, stdout, stderr io.Writer) int {
 	for _, n := range done.Notes {
 		fmt.Fprintln(stderr, n)
 	}
-	flags := "--data-dir " + e.EtcdDir
+	flags := "--data-dir " + forpeople.LocalShell.Path(e.EtcdDir)
 	if e.EtcdWALDir != "" {
-		flags += " --wal-dir " + e.EtcdWALDir
+		flags += " --wal-dir " + forpeople.LocalShell.Path(e.EtcdWALDir)
 	}
 	fmt.Fprintf(stdout, "Exported revision %d, number of keys: %d. Start etcd %s with %s and the other "+
 		"flags of this member.\n", done.Revision, done.Keys, done.Version, flags)

@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/base/logging"
+	forpeople "github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/config/flags"
 )
@@ -27,7 +28,7 @@ func readOptions(args []string) (*flags.Options, error) {
 }
 
 // isEtcd reports whether the program was called by etcd's name.
-func isEtcd(arg0 string) bool { return strings.TrimSuffix(filepath.Base(arg0), ".exe") == "etcd" }
+func isEtcd(arg0 string) bool { return programName(runtime.GOOS, arg0) == "etcd" }
 
 // failureText is the last message of a server for a person.
 func failureText(what string, cause error) string {
@@ -38,10 +39,18 @@ func failureText(what string, cause error) string {
 	}
 	if address, ok := listen.Addr.(*net.TCPAddr); ok {
 		text += fmt.Sprintf("Another process has the port, often an etcd that the system has "+
-			"started. `ss -ltnp 'sport = :%d'` names it.\nStop it, or choose other ports with "+
-			"--listen-client-urls and --listen-peer-urls.\n", address.Port)
+			"started. `%s` names it.\nStop it, or choose other ports with "+
+			"--listen-client-urls and --listen-peer-urls.\n", findListener(forpeople.LocalShell, address.Port))
 	}
 	return text
+}
+
+// findListener returns a command that shows which process has a port.
+func findListener(sh forpeople.Shell, port int) string {
+	if sh == forpeople.Windows {
+		return fmt.Sprintf("netstat -ano | findstr :%d", port)
+	}
+	return fmt.Sprintf("ss -ltnp 'sport = :%d'", port)
 }
 
 // reportFailure says why a server ends: in the log for scripts, and as plain text for people.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -32,7 +33,7 @@ func main() {
 }
 
 func run(args []string) int {
-	switch strings.TrimSuffix(filepath.Base(args[0]), ".exe") {
+	switch programName(runtime.GOOS, args[0]) {
 	case "etcdctl":
 		return runEtcdctl("", args[1:])
 	case "kubectl-cairn": // kubectl runs a program of this name for "kubectl cairn"
@@ -52,6 +53,16 @@ func run(args []string) int {
 		return 0
 	}
 	return member(args[1:])
+}
+
+// programName returns the name by which the program was called. Windows ignores the case of names,
+// and a search with PATHEXT yields such names as etcdctl.EXE.
+func programName(goos, arg0 string) string {
+	name := filepath.Base(arg0)
+	if goos == "windows" {
+		name = strings.ToLower(name)
+	}
+	return strings.TrimSuffix(name, ".exe")
 }
 
 // asksForOverview reports whether a line has nothing but the flag for help. As etcd, that lists the

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
 )
@@ -146,7 +147,7 @@ func (l *Lineage) Open(ctx context.Context, at At, o Options) (*Reader, error) {
 	if link, is := l.own.head.linkTo(t.Name); is && r.Moment().Revision > link.Revision {
 		return nil, errors.Join(fmt.Errorf("this cluster has never had the state at %v: it has "+
 			"left that timeline at rev:%d. To take its keys anyway, add --archive %s", at,
-			link.Revision, a.URLOf(t.Name)), r.Close())
+			link.Revision, words.LocalShell.Path(a.URLOf(t.Name))), r.Close())
 	}
 	return r, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -145,7 +146,12 @@ func (t *takeover) abandon() {
 // byHand tells what to do with a database file that has no log of its own.
 func (t *takeover) byHand() string {
 	return fmt.Sprintf("If the database is a backup, or the log is lost, use \"cairn restore %s "+
-		"--skip-hash-check --data-dir NEW-DIR\"", filepath.Join(t.dir.etcdSnap(), "db"))
+		"--skip-hash-check --data-dir NEW-DIR\"", t.databaseWord())
+}
+
+// databaseWord returns the path of etcd's database for a command.
+func (t *takeover) databaseWord() string {
+	return words.LocalShell.Path(filepath.Join(t.dir.etcdSnap(), "db"))
 }
 
 // read finds out which of the etcd's files belong together.
@@ -181,7 +187,7 @@ func (t *takeover) read() error {
 			"entry %d: entries are lost. To begin a new cluster with the database, use "+
 			"\"cairn restore %s --skip-hash-check\". For a backup of \"etcdctl backup\", start once with "+
 			"--force-new-cluster",
-			t.dir.Path, s.last(), s.applied, filepath.Join(t.dir.etcdSnap(), "db"))
+			t.dir.Path, s.last(), s.applied, t.databaseWord())
 	}
 	s.term = log.Start.Term
 	if before := s.entries(start, s.applied); len(before) > 0 {

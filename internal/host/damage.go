@@ -49,7 +49,7 @@ func damageAdvice(members []cluster.Member, besideEtcd bool) string {
 		return "run `cairn member heal` on this member"
 	}
 
-	dump := "cairn dump ''"
+	dump := "cairn dump " + words.ShellWord("")
 	if urls := members[0].ClientURLs; len(urls) > 0 {
 		dump += " --endpoints " + words.ShellWord(urls[0])
 	}

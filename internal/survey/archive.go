@@ -59,7 +59,11 @@ func (a *Archive) PromotionAdvice() string {
 		commands = append(commands, fmt.Sprintf("cairn archive retire %s --archive-key-file %s",
 			words.ShellWord(strings.TrimRight(a.URL, "/")+"/"+name), words.ShellWord(a.KeyFile)))
 	}
+	then := " && "
+	if words.LocalShell == words.Windows {
+		then = ", and then: " // PowerShell 5 has no &&
+	}
 	return "after a failover, stop this cluster, and keep its data. To go on with this cluster " +
 		"and without the writes of the standbys, stop those, or two clusters take writes. " +
-		"Then run: " + strings.Join(commands, " && ")
+		"Then run: " + strings.Join(commands, then)
 }

@@ -48,8 +48,8 @@ func (j *judge) corrupt(f *Finding, member string) {
 	if len(j.members) == 1 {
 		f.Advice = "do not stop it: its memory may have the last readable copy of the data. " +
 			"Save the keys on another disk first, then rescue it (docs/guide/damaged-data.md)"
-		f.Commands = []string{"cairn dump '' --endpoints " + words.ShellWord(j.endpoint(member)) +
-			" > rescued.jsonl"}
+		f.Commands = []string{"cairn dump " + words.ShellWord("") + " --endpoints " +
+			words.ShellWord(j.endpoint(member)) + " > rescued.jsonl"}
 		f.Values["alone"] = "true"
 	}
 }

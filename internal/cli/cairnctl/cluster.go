@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -25,6 +24,7 @@ import (
 // clusterSetup is one run of "cairn cluster".
 type clusterSetup struct {
 	text
+	shell        words.Shell
 	dir          clusterdir.Dir
 	members      []string
 	prefixes     []string
@@ -38,7 +38,7 @@ type clusterSetup struct {
 // ClusterCommand returns "cairn cluster". It takes no flags and variables of etcdctl: its directory
 // says how to connect, so that it cannot change another cluster.
 func ClusterCommand() *cobra.Command {
-	s := &clusterSetup{dir: clusterdir.Dir{Now: time.Now().UTC()}}
+	s := &clusterSetup{shell: words.LocalShell, dir: clusterdir.Dir{Now: time.Now().UTC()}}
 	create := s.command("new DIR --member NAME=HOST ...", 1, s.create,
 		"Write the certificates and the configuration of a new cluster")
 	create.Example = "  cairn cluster new prod --member m1=10.0.0.1 --member m2=10.0.0.2 " +
@@ -126,7 +126,7 @@ func (s *clusterSetup) create(_ context.Context, args []string) (err error) {
 	s.tellStart(members...)
 	s.line("\nThen turn on authentication, and use the cluster:")
 	s.line("  cairn cluster init %s", s.word())
-	s.line("  . %s", s.word(clusterdir.AdminSettings))
+	s.line("%s", s.loadSettings())
 	s.line("  cairn status")
 	return nil
 }
@@ -163,7 +163,7 @@ func (s *clusterSetup) client(ctx context.Context, args []string) error {
 	s.line("\nCopy %s to the client. In that folder, it connects with:",
 		filepath.Dir(s.dir.ClientFiles(name).Cert))
 	s.line("  --endpoints %s --cacert ca.crt --cert client.crt --key client.key",
-		words.ShellWord(strings.Join(endpoints, ",")))
+		s.shell.Word(strings.Join(endpoints, ",")))
 	if s.withPassword {
 		s.line("Over HTTP, it also logs in, with the content of the file %s.", clusterdir.PasswordFile)
 	} else {
@@ -195,7 +195,7 @@ func (s *clusterSetup) browser(_ context.Context, args []string) error {
 
 // word returns a path in the directory for a shell.
 func (s *clusterSetup) word(names ...string) string {
-	return words.ShellWord(s.dir.Path(names...))
+	return s.shell.Word(s.dir.Path(names...))
 }
 
 func (s *clusterSetup) tellExpiry() {
@@ -214,13 +214,7 @@ func (s *clusterSetup) tellStart(members ...clusterdir.Member) {
 	s.line("\nInstall the Debian package on each new machine. Copy its files, and start it:")
 	for _, m := range members {
 		s.tellCopy(m, "*")
-		s.line("  ssh root@%s 'cd %s && chown cairn: *.crt *.key *.secret && "+
-			"systemctl enable --now --no-block cairn'", m.Host, clusterdir.ConfigDir)
+		s.tellRemote(m, "cd "+clusterdir.ConfigDir+" && chown cairn: *.crt *.key *.secret && "+
+			"systemctl enable --now --no-block cairn")
 	}
-}
-
-func (s *clusterSetup) tellCopy(m clusterdir.Member, pattern string) {
-	// scp wants an IPv6 address in brackets, too.
-	target := "root@" + net.JoinHostPort(m.Host, clusterdir.ConfigDir+"/")
-	s.line("  scp %s/%s %s", s.word(m.Name), pattern, words.ShellWord(target))
 }

@@ -47,8 +47,7 @@ func (s *clusterSetup) asAdmin(
 	defer cancel()
 	if err = f(ctx, c); err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return fmt.Errorf("%w\nStart all members, and run the command again. "+
-			"To find the cause: . %s && cairn doctor",
-			etcdctl.WithReason(c, err), s.word(clusterdir.AdminSettings))
+			"To find the cause:%s", etcdctl.WithReason(c, err), s.withSettings("cairn doctor"))
 	}
 	return err
 }
@@ -210,7 +209,7 @@ func (s *clusterSetup) add(ctx context.Context, _ []string) error {
 		}
 		s.keepCurrent(ctx, c, "")
 		s.line("\nThen give your clients the endpoint %s, and read your settings again:", m.ClientURL())
-		s.line("  . %s", s.word(clusterdir.AdminSettings))
+		s.line("%s", s.loadSettings())
 		return nil
 	})
 }

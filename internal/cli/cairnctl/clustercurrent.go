@@ -109,7 +109,7 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 	}
 	if moved && unwritten == nil {
 		s.line("\nThe endpoints have changed. Give them to your clients, and read your settings again:")
-		s.line("  . %s", s.word(clusterdir.AdminSettings))
+		s.line("%s", s.loadSettings())
 	}
 	return cmp.Or(err, unwritten)
 }

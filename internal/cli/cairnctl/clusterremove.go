@@ -12,7 +12,6 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/clock"
-	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
@@ -66,7 +65,7 @@ func (s *clusterSetup) remove(ctx context.Context, args []string) error {
 		s.line("Its keys stay valid. Stop it, and erase its data, its copy of the keys, and %s.",
 			s.word(name))
 		s.line("Take %s out of the endpoints of your clients, and read your settings again:", gone[0])
-		s.line("  . %s", s.word(clusterdir.AdminSettings))
+		s.line("%s", s.loadSettings())
 		return nil
 	})
 }

@@ -66,11 +66,11 @@ func (s *clusterSetup) tellMoves(moves []clusterdir.Move) {
 			continue
 		}
 		s.tellCopy(m.Member, "*")
-		s.line("  ssh root@%s 'systemctl restart --no-block cairn'", m.Host)
+		s.tellRemote(m.Member, "systemctl restart --no-block cairn")
 	}
 	s.line("\nThen run each \"member update\" that the doctor prints, " +
 		"and give your clients the new endpoints:")
-	s.line("  . %s", s.word(clusterdir.AdminSettings))
+	s.line("%s", s.loadSettings())
 	s.line("  cairn doctor")
 }
 

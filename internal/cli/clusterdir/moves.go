@@ -128,7 +128,7 @@ func (d *Dir) writeMoves(moves []Move) error {
 		path := d.Path(m.Name, backupFile)
 		text, err := os.ReadFile(path)
 		if err == nil {
-			line := "ETCDCTL_ENDPOINTS=" + words.ShellWord(m.ClientURL())
+			line := "ETCDCTL_ENDPOINTS=" + words.POSIX.Word(m.ClientURL())
 			out[path] = backupEndpoint.ReplaceAllLiteral(text, []byte(line))
 		} else if !errors.Is(err, os.ErrNotExist) {
 			return err

@@ -90,11 +90,13 @@ func (d *Dir) EndFounding(m Member) error {
 	return out.replace()
 }
 
+// variables returns a file for sh or systemd. It is the same on each system, because a directory
+// may move to another one.
 func variables(prefix, endpoints, ca, cert, key string) (text []byte) {
 	for _, v := range [][2]string{
 		{"ENDPOINTS", endpoints}, {"CACERT", ca}, {"CERT", cert}, {"KEY", key},
 	} {
-		text = fmt.Appendf(text, "%sETCDCTL_%s=%s\n", prefix, v[0], words.ShellWord(v[1]))
+		text = fmt.Appendf(text, "%sETCDCTL_%s=%s\n", prefix, v[0], words.POSIX.Word(v[1]))
 	}
 	return text
 }
@@ -107,6 +109,27 @@ func (d *Dir) backupEnv(m Member) []byte {
 func (d *Dir) adminEnv(members []Member) []byte {
 	f := d.ClientFiles(Admin)
 	return variables("export ", clientURLs(members), f.CA, f.Cert, f.Key)
+}
+
+// AdminVariables returns what the administrator's settings set, for a shell that cannot read them.
+func (d *Dir) AdminVariables() ([]words.Variable, error) {
+	text, err := os.ReadFile(d.Path(AdminSettings))
+	if err != nil {
+		return nil, err
+	}
+	f := d.ClientFiles(Admin)
+	endpoints := strings.Join(urlsIn(endpointsLine.FindSubmatch(text)), ",")
+	all := []words.Variable{
+		{Name: "ETCDCTL_ENDPOINTS", Value: endpoints},
+		{Name: "ETCDCTL_CACERT", Value: f.CA},
+		{Name: "ETCDCTL_CERT", Value: f.Cert},
+		{Name: "ETCDCTL_KEY", Value: f.Key},
+	}
+	if spares := sparesLine.FindSubmatch(text); spares != nil {
+		all = append(all, words.Variable{Name: "CAIRN_SPARES_OF", Value: endpoints},
+			words.Variable{Name: "CAIRN_SPARES", Value: strings.Join(urlsIn(spares), ",")})
+	}
+	return all, nil
 }
 
 func clientURLs(members []Member) string {
@@ -204,9 +227,9 @@ func (d *Dir) setEndpoints(all, ofMembers []string) (changed bool, _ error) {
 		slices.Equal(spares, urlsIn(oldSpares)) {
 		return false, nil
 	}
-	lines := endpointsAre + words.ShellWord(strings.Join(members, ","))
+	lines := endpointsAre + words.POSIX.Word(strings.Join(members, ","))
 	if spares != nil || oldSpares != nil { // an empty list replaces the one that a shell has
-		lines += "\n" + sparesAre + words.ShellWord(strings.Join(spares, ","))
+		lines += "\n" + sparesAre + words.POSIX.Word(strings.Join(spares, ","))
 	}
 	text := endpointsLine.ReplaceAllLiteral(sparesLine.ReplaceAll(old, nil), []byte(lines))
 	return true, files{d.Path(AdminSettings): text}.replace()

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // readyWithin is how long a cluster may take to start.
@@ -126,17 +128,18 @@ func (o *options) greet(ctx context.Context, c *Cluster, out io.Writer) {
 	if url := "http://" + c.Members[0].Client + "/ui/"; serves(ctx, url) {
 		fmt.Fprintf(out, "\nOpen %s in a browser for the console.\n", url)
 	}
+	endpoints := words.Variable{Name: "ETCDCTL_ENDPOINTS", Value: strings.Join(c.Endpoints(), ",")}
 	fmt.Fprintf(out, `
 Try it in a second terminal:
 
-  export ETCDCTL_ENDPOINTS=%s
+%s
   %[2]s put greeting hello
   %[2]s get greeting
   %[2]s status
 
 Data and logs are in %s.
 Press Ctrl-C to stop the members and to delete their data.
-`, strings.Join(c.Endpoints(), ","), o.self, c.Dir)
+`, words.LocalShell.Export("  ", endpoints), o.self, c.Dir)
 }
 
 // serves reports whether a page exists. The flags of the members may turn the console off.

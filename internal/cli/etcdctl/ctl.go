@@ -228,7 +228,7 @@ func helpText(cmd *cobra.Command) string {
 	}
 	b.WriteString(cmd.UsageString())
 	if !cmd.HasParent() {
-		b.WriteString("\nFor the commands of the v2 API, such as ls and set, run: export ETCDCTL_API=2\n")
+		b.WriteString("\nFor the commands of the v2 API, such as ls and set, run: " + chooseV2)
 	}
 	b.WriteString("\nUse \"etcdctl options\" for a list of global command-line options (applies to all commands).\n")
 	return b.String()

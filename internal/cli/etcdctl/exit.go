@@ -67,7 +67,7 @@ func badFlag(cmd *cobra.Command, err error) error {
 	text := cmd.UsageString()
 	if e, ok := errors.AsType[*pflag.NotExistError](err); ok &&
 		slices.Contains(v2Flags, e.GetSpecifiedName()) {
-		text = "This is a flag of the v2 API. For v2, run: export ETCDCTL_API=2\n" + text
+		text = "This is a flag of the v2 API. For v2, run: " + chooseV2 + text
 	} else if ok && e.GetSpecifiedName() == "ttl" && cmd.Name() == "put" {
 		text = ttlAdvice + text
 	}

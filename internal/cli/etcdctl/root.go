@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/unused"
 )
 
@@ -125,6 +126,10 @@ func group(use, short string, cmds ...*cobra.Command) *cobra.Command {
 
 func showHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 
+// chooseV2 ends a line of advice with the command that selects the v2 API.
+var chooseV2 = words.LocalShell.ExportInSentence(
+	words.Variable{Name: "ETCDCTL_API", Value: "2"}) + "\n"
+
 // v2Commands maps commands of the v2 API to those of v3. Many articles still use the old names.
 var v2Commands = map[string]string{
 	"set": "put KEY VALUE", "update": "txn", "mk": "txn",
@@ -145,7 +150,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 			err: fmt.Errorf("unknown command %q for %q", args[0], cmd.CommandPath()),
 			text: fmt.Sprintf(
 				"%q is a command of the v2 API. In v3 it is: etcdctl %s\n"+
-					"For v2, which has keys of its own, run: export ETCDCTL_API=2\n", args[0], today),
+					"For v2, which has keys of its own, run: %s", args[0], today, chooseV2),
 		}
 	}
 	cmd.SuggestionsMinimumDistance = 2

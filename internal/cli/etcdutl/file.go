@@ -22,7 +22,7 @@ func checkFile(path string) error {
 	if err == nil && fi.IsDir() {
 		err = fmt.Errorf("%s is a directory, and this command reads a database file. Save one with "+
 			"\"etcdctl snapshot save\". To check a data directory of cairn, run "+
-			"\"cairn verify --data-dir %s\"", path, path)
+			"\"cairn verify --data-dir %s\"", path, words.LocalShell.Path(path))
 	}
 	return err
 }

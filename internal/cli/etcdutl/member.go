@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/unused"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -79,7 +80,7 @@ another version says how an etcd gets the data.`,
 			}
 			return fmt.Errorf("%s is a data directory of cairn with storage version %s, and an etcd "+
 				"cannot use it. To go on with etcd %s: cairn export --data-dir %s --for %s --etcd-dir NEW",
-				dir, strings.TrimSuffix(current, ".0"), target, dir, target)
+				dir, strings.TrimSuffix(current, ".0"), target, words.LocalShell.Path(dir), target)
 		}),
 	}
 	addDataDir(c, &dir)

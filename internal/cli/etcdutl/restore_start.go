@@ -36,7 +36,7 @@ func (r *restoreFlags) isCopy() bool { return r.fromArchive() && *r.archive.Bump
 func (a *app) howToStart(r *restoreFlags, peers []url.URL) string {
 	server := cmp.Or(a.Server, "cairn")
 	if r.configFile == "" {
-		return "Start this member:\n" + startCommand(server, r, peers)
+		return "Start this member:\n" + startCommand(words.LocalShell, server, r, peers)
 	}
 	file := words.ShellWord(r.configFile)
 	lines := r.outdatedLines()
@@ -71,7 +71,8 @@ func (r *restoreFlags) outdatedLines() (lines string) {
 
 // memberCommand is a command line for a shell that has the variables of this process.
 type memberCommand struct {
-	unset string // arguments of env
+	shell words.Shell
+	unset []words.Variable
 	flags string
 }
 
@@ -82,18 +83,33 @@ func (c *memberCommand) set(option, value, usual string) {
 		return
 	}
 	if exported != "" {
-		c.unset += " -u " + variableOf(option)
+		c.unset = append(c.unset, words.Variable{Name: variableOf(option)})
 	}
 	if value != usual {
-		c.flags += " --" + option + " " + words.ShellWord(value)
+		c.flags += " " + c.shell.Flag(option, value)
 	}
+}
+
+// text returns the command, with the removal of the variables that are in its way.
+func (c *memberCommand) text(server string) string {
+	switch {
+	case c.unset == nil:
+		return server + c.flags
+	case c.shell == words.Windows: // it has no program env
+		return c.shell.Export("", c.unset...) + "\n" + server + c.flags
+	}
+	env := "env"
+	for _, v := range c.unset {
+		env += " -u " + v.Name
+	}
+	return env + " " + server + c.flags
 }
 
 // startCommand returns the command that starts a restored member. Its client port is the one before
 // its peer port, as in etcd's defaults.
-func startCommand(server string, r *restoreFlags, peers []url.URL) string {
+func startCommand(sh words.Shell, server string, r *restoreFlags, peers []url.URL) string {
 	const advertised = "initial-advertise-peer-urls"
-	var c memberCommand
+	c := memberCommand{shell: sh}
 	c.set("config-file", "", "")
 	c.set("name", r.name, defaultName)
 	c.set("data-dir", cmp.Or(r.dataDir, r.name+".etcd"), "")
@@ -124,10 +140,7 @@ func startCommand(server string, r *restoreFlags, peers []url.URL) string {
 			guess("advertise-client-urls", u.String())
 		}
 	}
-	if c.unset != "" {
-		server = "env" + c.unset + " " + server
-	}
-	return server + c.flags
+	return c.text(server)
 }
 
 // listenURLs returns the URLs that a server listens on to be reached at these ones. It cannot

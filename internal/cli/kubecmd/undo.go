@@ -32,7 +32,7 @@ it, such as the objects of a namespace or a CRD. The command leaves out what Kub
 makes anew, and what would destroy data or break the cluster, and names these objects.`,
 		Example: `  cairn kube undo deploy/web -n shop
   cairn kube undo cm/settings -n shop --at rev:424 --yes
-  cairn kube undo namespace/shop --backup snapshot.db --exclude 'jobs/*'`,
+  cairn kube undo namespace/shop --backup snapshot.db --exclude ` + words.ShellWord("jobs/*"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return q.run(cmd, args, func(ctx context.Context) error { return q.undo(ctx, request) })
 		},

@@ -5,8 +5,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/pflag"
 
@@ -24,7 +22,7 @@ func GivenFlags(set *pflag.FlagSet, except ...string) (text string) {
 		switch {
 		case !f.Changed || slices.Contains(except, f.Name):
 		case f.NoOptDefVal == "":
-			text += " --" + f.Name + " " + words.ShellWord(value)
+			text += " " + words.LocalShell.Flag(f.Name, value)
 		case f.NoOptDefVal == value:
 			text += " --" + f.Name
 		default:
@@ -35,21 +33,7 @@ func GivenFlags(set *pflag.FlagSet, except ...string) (text string) {
 }
 
 // ShellKey is ShellWord for a key, which may have bytes that a terminal must not get.
-func ShellKey(key string) string {
-	hidden := func(r rune) bool { return !unicode.IsPrint(r) }
-	if utf8.ValidString(key) && !strings.ContainsFunc(key, hidden) {
-		return words.ShellWord(key)
-	}
-	var escaped strings.Builder
-	for _, b := range []byte(key) {
-		if b < ' ' || b > '~' || b == '\'' || b == '\\' {
-			fmt.Fprintf(&escaped, `\%03o`, b)
-		} else {
-			escaped.WriteByte(b)
-		}
-	}
-	return "$'" + escaped.String() + "'"
-}
+func ShellKey(key string) string { return words.LocalShell.Key(key) }
 
 // WarnOfRepeatedFlag tells that a value is dropped. It shows no value, which may be a password.
 func WarnOfRepeatedFlag(stderr io.Writer, name string) {

@@ -27,7 +27,7 @@ func RepeatedFlags(cmd *cobra.Command, except ...string) string {
 		flags += " --user " + words.ShellWord(name)
 	}
 	if cmd.Flags().Changed("auth-jwt-token") {
-		flags += ` --auth-jwt-token "${TOKEN:?}"`
+		flags += " --auth-jwt-token " + words.LocalShell.Secret("TOKEN")
 	}
 	return flags
 }
@@ -44,7 +44,7 @@ const spansInFlag = 2000
 func RevertLine(key string, revisions undo.Revisions, flags string) string {
 	var list strings.Builder
 	for part := range slices.Chunk(revisions, spansInFlag) {
-		list.WriteString(" --revisions " + part.String())
+		list.WriteString(" --revisions " + words.ShellWord(part.String()))
 	}
 	return undoLine(key, list.String()+flags)
 }

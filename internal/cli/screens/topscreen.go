@@ -331,6 +331,7 @@ func (m *topScreen) findings() (out []string) {
 		out = append(out, wrap(sign, words.Shown(f.Where)+": "+words.Shown(f.What), m.width)...)
 		out = append(out, wrap("     ", words.Shown(f.Advice), m.width)...)
 		for _, c := range f.Commands {
+			c = words.LocalShell.Adopt(c)
 			out = append(out, wrap("     $ ", words.Shown(c), m.width)...)
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // levels answers with the numbers of keys of the children of each prefix.
@@ -58,6 +60,16 @@ func TestTopOpensWhereTheKeysAre(t *testing.T) {
 			require.Equal(t, "/", s.prefix, "Backspace still goes up")
 		}
 	}
+}
+
+func TestTopQuotesTheCommandOfAMemberForItsOwnShell(t *testing.T) {
+	defer func(old words.Shell) { words.LocalShell = old }(words.LocalShell)
+	words.LocalShell = words.Windows
+	m := &topScreen{width: 120}
+	l := topLook(m.question(0))
+	l.cluster.Findings[0].Commands = []string{"cairn archive status '/my archive'"}
+	m.take(l)
+	require.Contains(t, strings.Join(m.findings(), "\n"), `cairn archive status "/my archive"`)
 }
 
 func TestTopCutsNeitherClockNorFindings(t *testing.T) {

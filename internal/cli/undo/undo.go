@@ -96,7 +96,7 @@ For Kubernetes, --namespace brings back deleted namespaces, and --cascade one ob
 as a CRD, with all that was deleted with it. Both find the moment themselves. Each undo
 leaves out the objects that would destroy data or break the cluster, and names them.`,
 		Example: `  cairn undo app/
-  cairn undo app/ --at rev:88122 --exclude 'app/cache/*' --yes
+  cairn undo app/ --at rev:88122 --exclude ` + words.ShellWord("app/cache/*") + ` --yes
   cairn undo app/ --revisions 83-87,90 --values
   cairn undo app/ --backup snapshot.db
   cairn undo --namespace shop --namespace pay`,

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
@@ -84,7 +85,8 @@ func (c *Cluster) checkFresh(answers []answer) error {
 				"To join it, run \"cairn ctl member add %s --auto-promote --peer-urls %s\" there, "+
 				"and start with --initial-cluster-state=existing. For a new cluster, give all "+
 				"members the same --initial-cluster and --initial-cluster-token, and empty data "+
-				"directories", a.url, a.cluster, c.ID, c.Me.Name, strings.Join(c.Me.PeerURLs, ","))
+				"directories", a.url, a.cluster, c.ID, c.Me.Name,
+				words.LocalShell.Path(strings.Join(c.Me.PeerURLs, ",")))
 		}
 	}
 	return nil

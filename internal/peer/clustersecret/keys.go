@@ -14,6 +14,7 @@ import (
 	"math/big"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"time"
 
@@ -72,7 +73,8 @@ func Open(file, text string, log *slog.Logger) (*Keys, error) {
 	if k.set, k.read, err = readFile(file); err != nil {
 		return nil, err
 	}
-	if othersMayRead(k.read.Mode(), ownedByRoot(k.read)) {
+	// On Windows, Go makes the mode up, and no chmod could change it.
+	if runtime.GOOS != "windows" && othersMayRead(k.read.Mode(), ownedByRoot(k.read)) {
 		log.Warn("others on this machine may read the cluster secret", "file", file, "advice",
 			"chmod 600 "+file)
 	}

@@ -40,7 +40,8 @@ func endangered(claim Value, in Cluster) string {
 	}
 	return "Kubernetes would delete the volume " + claim.Volume() + ", which is in use. To keep " +
 		"it, run this, and repeat the undo: kubectl patch persistentvolume " +
-		words.ShellWord(claim.Volume()) + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`
+		words.ShellWord(claim.Volume()) + " -p " +
+		patchWord(words.LocalShell, `{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}`)
 }
 
 func displacedClaim(c Change, in Cluster) []Finding {

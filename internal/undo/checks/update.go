@@ -111,7 +111,17 @@ func kubectlLine(c Change, in Cluster, operations []string) string {
 	line := in.Command("get", true, c.Key) + " -o json | "
 	if operations != nil {
 		line += "kubectl patch --local -f - -o json --type json -p " +
-			words.ShellWord("["+strings.Join(operations, ",")+"]") + " | "
+			patchWord(words.LocalShell, "["+strings.Join(operations, ",")+"]") + " | "
 	}
 	return line + "kubectl " + verb + " -f -"
+}
+
+// patchWord quotes a patch in JSON for kubectl. The shells of Windows share no way to pass a double
+// quote. But kubectl also reads YAML, whose single quotes mean the same in a text without escapes.
+func patchWord(sh words.Shell, patch string) string {
+	if sh == words.Windows && !strings.ContainsAny(patch, `'\`) {
+		// Without the start of a document, kubectl takes a text that begins with { for JSON.
+		patch = "--- " + strings.ReplaceAll(patch, `"`, "'")
+	}
+	return sh.Word(patch)
 }
