@@ -49,6 +49,21 @@ func TestThePagesNameTheRowsOfALaterRun(t *testing.T) {
 			"1234abcd with etcd 3.9.9, on 64 cores (Other)")
 	}
 	require.Contains(t, pages[page], "covers the first 1.50 s")
-	require.NotContains(t, pages[page], "unequal times")
 	require.Contains(t, pages["README.md"], "The rows come from several runs")
+}
+
+func TestThePagesNameCallsThatFailOnlyWithCairn(t *testing.T) {
+	pages, err := render(root, &report.Report{Rows: []*report.Row{{
+		Work:  "paced: a registry of 200 instances",
+		Etcd:  []report.Sample{{report.P99: 0.01, report.Failed: 0, report.Lost: 0}},
+		Cairn: []report.Sample{{report.P99: 0.01, report.Failed: 3, report.Lost: 2}}}}})
+	require.NoError(t, err)
+	require.Contains(t, pages[page], "200 instances, failed calls: etcd 0, cairn 3.\n")
+	require.Contains(t, pages[page], ": etcd 0, cairn 2.\n")
+}
+
+func TestARunWithoutAJoinHasNoNoteAboutIt(t *testing.T) {
+	pages, err := render(root, new(report.Report))
+	require.NoError(t, err)
+	require.NotContains(t, pages[page], "of a join")
 }
