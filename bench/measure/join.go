@@ -120,10 +120,8 @@ func (s *subject) catchUp(ctx context.Context, leader conn, learner *process.Ser
 		return nil, err
 	}
 	time.Sleep(s.plan.Run) // the prober measures the p99 without the learner
-	usual := p.write.Load().quantile(0.99)
 	p.begin()
-	inWindow := make(chan float64, 1)
-	time.AfterFunc(s.plan.Run, func() { inWindow <- p.write.Load().quantile(0.99) })
+	start := time.Now()
 	sample, err := s.timed(func() error { return s.startLearner(ctx, leader, learner) })
 	if err != nil {
 		return nil, errors.Join(err, p.end(report.Sample{}))
@@ -132,9 +130,29 @@ func (s *subject) catchUp(ctx context.Context, leader conn, learner *process.Ser
 	sample = report.Sample{report.Time: sample[report.Time]}
 	m, err := learner.Memory()
 	sample[report.Memory] = float64(m.Peak)
-	sample[report.P99], sample[report.Window] = <-inWindow, s.plan.Run.Seconds()
-	sample[report.Slowed] = sample[report.P99] / usual
-	return sample, errors.Join(err, p.end(sample), holds(ctx, learner, s.plan.Keys))
+
+	window := s.plan.Run
+	time.Sleep(time.Until(start.Add(window)))
+	err = errors.Join(err, p.end(sample))
+	sample[report.Window] = window.Seconds()
+	sample[report.P99] = p99OfDuePuts(p.puts, start, window)
+	sample[report.Slowed] = sample[report.P99] / p99OfDuePuts(p.puts, start.Add(-window), window)
+	return sample, errors.Join(err, holds(ctx, learner, s.plan.Keys))
+}
+
+// p99OfDuePuts returns the p99 of the puts that were due in a window, in seconds. The prober sends
+// no put while it waits, so a long stall would be one sample, and the p99 would miss it. Therefore
+// each put that the prober has left out counts, too, with the time until the end of that wait.
+func p99OfDuePuts(puts []probedPut, from time.Time, window time.Duration) float64 {
+	var waits histogram
+	for _, put := range puts {
+		for due := put.begin; due.Before(put.end); due = due.Add(probeEvery) {
+			if at := due.Sub(from); at >= 0 && at < window {
+				waits.add(put.end.Sub(due))
+			}
+		}
+	}
+	return waits.quantile(0.99)
 }
 
 // addLearner adds a learner to the members of a single server. It does not start the learner.

@@ -21,10 +21,17 @@ type prober struct {
 	failed atomic.Int64
 	read   atomic.Pointer[histogram]
 	write  atomic.Pointer[histogram]
+	puts   []probedPut // one for each probeEvery at most; read them only after end
 
 	conns conns
 	stop  chan struct{}
 	ended sync.WaitGroup
+}
+
+// probedPut is the time from the first attempt of a put to its success.
+type probedPut struct {
+	begin time.Time
+	end   time.Time
 }
 
 func (s *subject) probe(ctx context.Context) (*prober, error) {
@@ -79,6 +86,9 @@ func (p *prober) run(ctx context.Context, c grpc.ClientConnInterface, method str
 		// Also count the call if the measurement began after it, because it was running at that
 		// time.
 		into.Load().add(time.Since(begin))
+		if method == methodPut {
+			p.puts = append(p.puts, probedPut{begin, time.Now()})
+		}
 		cancel()
 	}
 }
