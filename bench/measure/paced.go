@@ -118,6 +118,7 @@ type openLoop struct {
 	renewals  histogram
 	failed    atomic.Int64
 	lost      atomic.Int64 // leases
+	renewing  atomic.Int64 // renewals of the measurement that have no response yet
 }
 
 // warmUp is the time from the start of the calls to that of the measurement.
@@ -146,7 +147,7 @@ func (l *openLoop) closeClients() {
 }
 
 // every starts work at random times, rate times a second. Each run has the same times. The error of
-// work only ends its steps: call has counted it.
+// work only ends its steps: countFailure has counted it.
 func (l *openLoop) every(rate float64, work func(n int) error) {
 	r := newRand(l.schedules)
 	l.schedules++
@@ -184,6 +185,16 @@ func (l *openLoop) pause(d time.Duration) error { return clock.Sleep(l.active, d
 func (l *openLoop) stop() {
 	l.deactivate()
 	l.running.Wait()
+
+	// etcd's client makes the renewals, and gives them no deadline.
+	begin := time.Now()
+	for l.renewing.Load() > 0 && time.Since(begin) < pacedCallLimit {
+		time.Sleep(time.Millisecond)
+	}
+	for range l.renewing.Swap(0) {
+		l.renewals.add(pacedCallLimit)
+		l.failed.Add(1)
+	}
 }
 
 // call makes one call. A failed call counts with the time that it took.
@@ -195,6 +206,11 @@ func (l *openLoop) call(ctx context.Context, f func(context.Context) error) erro
 	if counts {
 		l.calls.add(time.Since(begin))
 	}
+	return l.countFailure(err)
+}
+
+// countFailure counts err, if it is not nil, and returns it.
+func (l *openLoop) countFailure(err error) error {
 	if err != nil {
 		l.failed.Add(1)
 	}

@@ -152,6 +152,8 @@ func (k *controlPlane) write(ctx context.Context, server int, o kubeObject, op c
 			k.revisions.Store(key, r.Header.Revision)
 		} else if found := r.Responses[0].GetResponseRange().Kvs; len(found) > 0 {
 			k.revisions.Store(key, found[0].ModRevision)
+		} else { // the lease of the object has ended
+			k.revisions.Delete(key)
 		}
 		return nil
 	})
@@ -251,7 +253,8 @@ func (k *controlPlane) runControllers(ctx context.Context) {
 		if err := k.get(ctx, n, kubeObject{resource, objectsOfOther}); err != nil {
 			return err
 		}
-		return k.client(n, resource).RequestProgress(clientv3.WithRequireLeader(ctx))
+		err := k.client(n, resource).RequestProgress(clientv3.WithRequireLeader(ctx))
+		return l.countFailure(err)
 	})
 }
 

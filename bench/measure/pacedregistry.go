@@ -84,7 +84,7 @@ func (r *serviceRegistry) register(ctx context.Context, i int) error {
 	}
 	renewed, err := c.KeepAlive(ctx, lease)
 	if err != nil {
-		return err
+		return r.loop.countFailure(err)
 	}
 	r.leases[i].Store(int64(lease))
 	go func() {
@@ -126,23 +126,45 @@ func (r *serviceRegistry) timeRenewals(ctx context.Context, desc *grpc.StreamDes
 	return &renewalStream{ClientStream: stream, loop: r.loop}, nil
 }
 
-// renewalStream measures the time from the oldest open renewal to the next response.
+// renewalStream measures the time from the oldest open renewal to the next response. Like a call,
+// a renewal counts if it begins during the measurement.
 type renewalStream struct {
 	grpc.ClientStream
 	loop *openLoop
-	sent atomic.Pointer[time.Time]
+	open atomic.Pointer[openRenewal]
+}
+
+type openRenewal struct {
+	sent   time.Time
+	counts bool
 }
 
 func (s *renewalStream) SendMsg(m any) error {
-	now := time.Now()
-	s.sent.CompareAndSwap(nil, &now)
-	return s.ClientStream.SendMsg(m)
+	r := &openRenewal{sent: time.Now(), counts: s.loop.measuring.Load()}
+	if s.open.CompareAndSwap(nil, r) && r.counts {
+		s.loop.renewing.Add(1)
+	}
+	err := s.ClientStream.SendMsg(m)
+	if err != nil {
+		s.endRenewal(err)
+	}
+	return err
 }
 
 func (s *renewalStream) RecvMsg(m any) error {
 	err := s.ClientStream.RecvMsg(m)
-	if sent := s.sent.Swap(nil); sent != nil && s.loop.measuring.Load() {
-		s.loop.renewals.add(time.Since(*sent))
-	}
+	s.endRenewal(err)
 	return err
+}
+
+func (s *renewalStream) endRenewal(err error) {
+	r := s.open.Swap(nil)
+	if r == nil {
+		return
+	}
+	_ = s.loop.countFailure(err)
+	if r.counts {
+		s.loop.renewals.add(time.Since(r.sent))
+		s.loop.renewing.Add(-1)
+	}
 }
