@@ -15,17 +15,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/config"
 )
 
-// tuneRuntime changes settings of the whole process: the number of processors and the garbage
-// collector. The variables GOMAXPROCS, GOMEMLIMIT and GOGC take precedence. Programs that embed a
-// member decide for themselves.
+// tuneRuntime changes the garbage collector of the whole process. The variables GOMEMLIMIT and GOGC
+// take precedence. Programs that embed a member decide for themselves.
 func tuneRuntime(serving *atomic.Bool, memoryLimit int64) (stop func()) {
-	if os.Getenv("GOMAXPROCS") == "" {
-		// One more than the machine has: when compactions and garbage collection keep all of them
-		// busy, a request still finds one, and the kernel runs it soon. Otherwise each of its
-		// steps would wait for a time slice of 10 ms. The slot costs some CPU time on a busy
-		// machine, and a second one would slow down normal requests.
-		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
-	}
 	group, err := config.ContainerMemory()
 	if err == nil && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(runtimeLimit(group))

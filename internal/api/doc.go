@@ -38,5 +38,6 @@
 //
 // Keys and values take up to half of the limit, minus 128 MiB. A pool is a bound and no allocation.
 // So a small member keeps its limit under each kind of load, but not if all kinds peak at once.
-// Small requests and responses are in no pool. docs/guide/server-limits.md has the other uses.
+// Small requests and responses are in no pool. Neither are the blocks that a read holds, so
+// memory.Limit.Processors bounds the reads. docs/guide/server-limits.md has the other uses.
 package api

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"runtime"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
@@ -57,7 +56,7 @@ func (d Scanned) Databases(cfg machine.Config, openFiles int) *Databases {
 		return pebble.Open(fs, dir,
 			pebble.Options{OpenFiles: openFiles, Quota: d.QuotaBytes, Log: d.Logger,
 				CacheSize: d.Memory.EngineBuffer(), MemTableSize: d.Memory.EngineBuffer(),
-				Merges: d.Memory.Merges(runtime.GOMAXPROCS(0))})
+				Merges: d.Memory.Merges()})
 	}, cfg)
 	all.openFiles = openFiles
 	return all

@@ -125,7 +125,7 @@ func Start(cfg Config) (*Host, error) {
 	h.rounds, h.shared = newLooper(h, r), r.Shared()
 	v := h.View()
 	h.raiseFormat(v)
-	h.hub = watch.NewHub(h, v.KV.Rev())
+	h.hub = watch.NewHub(h, v.KV.Rev(), cfg.Raft.Memory.Processors(cfg.MaxRequestBytes))
 	h.paths = watch.NewPaths(h, v.Tree.Index)
 	h.effective.reach(v.Applied)
 	h.compactions.done(h.machine().Compacted())

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -47,6 +48,9 @@ type rig struct {
 	// Bytes that the engine adds to its size. Weigh leaves out the dead ones.
 	live, dead atomic.Int64
 	quota      int64
+	memory     memory.Limit
+	// What the engine's Record calls first, if anything.
+	onRecord atomic.Pointer[func()]
 	// The largest database that the host compares at its start.
 	checkAtStart int64
 	// Whom the host asks, if anybody.
@@ -115,7 +119,7 @@ func (r *rig) start() {
 		Metrics: NewMetrics(prometheus.NewRegistry()),
 		Others:  r.others, Connect: connect,
 		Settings: replica.Settings{Raft: replica.Raft{Tick: 100 * time.Millisecond,
-			ElectionTicks: 10, PreVote: true},
+			ElectionTicks: 10, PreVote: true, Memory: r.memory},
 			Name: "a", ClientURLs: []string{"http://a:2379"}, CheckAtStart: r.checkAtStart,
 			Version: "3.7.0", MaxRequestBytes: 1 << 20, QuotaBytes: r.quota}})
 	require.NoError(r.t, err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"runtime"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -178,15 +177,16 @@ func (s *Server) walOptions(metrics *host.Metrics) wal.Options {
 // machineConfig returns the options of the replicated state.
 func machineConfig(c *config.Config) machine.Config {
 	keyspace := mvcc.OptionsWithin(c.KeyspaceMemory())
-	keyspace.Parallel = onAllProcessors
+	processors := memory.Limit(c.Memory()).Processors(c.MaxRequestBytes)
+	keyspace.Parallel = func(n int, f func(int)) { onProcessors(processors, n, f) }
 	return machine.Config{MinLeaseTTLSeconds: c.MinLeaseTTL(), MaxLearners: c.MaxLearners,
 		Keyspace: keyspace, Misread: c.Env().Misread}
 }
 
-// onAllProcessors calls f for 0 to n-1, and waits for all calls.
-func onAllProcessors(n int, f func(int)) {
+// onProcessors calls f for 0 to n-1, on so many processors at once, and waits for all calls.
+func onProcessors(processors, n int, f func(int)) {
 	var calls errgroup.Group
-	calls.SetLimit(runtime.GOMAXPROCS(0))
+	calls.SetLimit(processors)
 	for i := range n {
 		calls.Go(func() error {
 			f(i)

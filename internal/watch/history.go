@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"runtime"
 	"slices"
 	"sort"
 	"strings"
@@ -45,10 +44,9 @@ type history struct {
 	shortReads chan struct{}
 }
 
-func newHistory() *history {
-	n := runtime.GOMAXPROCS(0)
-	return &history{longReads: make(chan struct{}, max(n/2, 1)),
-		shortReads: make(chan struct{}, n)}
+func newHistory(processors int) *history {
+	return &history{longReads: make(chan struct{}, max(processors/2, 1)),
+		shortReads: make(chan struct{}, processors)}
 }
 
 // page has all changes from revision from on, and before next.

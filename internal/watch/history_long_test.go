@@ -35,7 +35,7 @@ func TestSharedHistory(t *testing.T) {
 	require.NoError(t, eng.Commit(b))
 	v := store.View()
 
-	alone, shared := newHistory(), newHistory()
+	alone, shared := newHistory(2), newHistory(2)
 	shared.count(sharedFrom)
 	for n := range 12 {
 		r, from, to := wire.Prefix(fmt.Sprint(n%3)), 1+rng.Int64N(2000), v.Rev()-rng.Int64N(2000)

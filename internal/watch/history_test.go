@@ -64,7 +64,7 @@ func TestLongReadsTakeTurns(t *testing.T) {
 				k.store.Put(b, fmt.Append(nil, i), nil, 0)
 			}
 		})
-		h := newHistory()
+		h := newHistory(2)
 		h.longReads = make(chan struct{}, 1)
 		h.longReads <- struct{}{} // another stream
 		require.Len(t, readAll(t, h, k.KV(), wire.Prefix("1"), 2, 2, false), 7495, "a short read")
@@ -80,6 +80,32 @@ func TestLongReadsTakeTurns(t *testing.T) {
 		require.True(t, done.Load())
 		require.Empty(t, h.longReads)
 	})
+}
+
+func TestReadsKeepWithinTheProcessors(t *testing.T) {
+	for _, c := range []struct {
+		processors int
+		changes    int
+		want       int64
+	}{{8, 1, 8}, {8, longRead, 4}, {1, 1, 1}, {1, longRead, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			h, disk := newHistory(c.processors), make(chan struct{})
+			defer close(disk)
+			var reading atomic.Int64
+			for range 20 {
+				go h.inTurns(func(wire.Change) bool { return true },
+					func(fn func(wire.Change) bool) {
+						for range c.changes {
+							fn(wire.Change{})
+						}
+						reading.Add(1)
+						<-disk
+					})
+			}
+			synctest.Wait()
+			require.Equal(t, c.want, reading.Load(), "%+v", c)
+		})
+	}
 }
 
 func TestPageEndsNearWhatItsFirstReaderTakes(t *testing.T) {

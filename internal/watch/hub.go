@@ -77,11 +77,12 @@ func (h *Hub) SetTap(t Tap) (rev int64) {
 	return h.rev
 }
 
-// NewHub returns a hub for a state at revision rev.
-func NewHub(source Source, rev int64) *Hub {
+// NewHub returns a hub for a state at revision rev. processors bounds the reads of history that run
+// at once, and so their memory: see memory.Limit.Processors.
+func NewHub(source Source, rev int64, processors int) *Hub {
 	return &Hub{source: source, entries: queueEntries, big: bigRevision, rev: rev,
-		history: newHistory(), keys: map[string][]*sub{}, streams: map[*Stream]struct{}{},
-		curious: map[*Stream]struct{}{}}
+		history: newHistory(processors), keys: map[string][]*sub{},
+		streams: map[*Stream]struct{}{}, curious: map[*Stream]struct{}{}}
 }
 
 // sub is a range that a stream watches. All watchers of the stream with this range share it.

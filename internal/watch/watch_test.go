@@ -46,7 +46,7 @@ func newKeyspace(t *testing.T) *keyspace {
 	store, err := mvcc.Options{LargeDeletion: 3}.Open(eng, nil)
 	require.NoError(t, err)
 	k := &keyspace{t: t, eng: eng, store: store, view: store.View()}
-	k.hub = NewHub(k, 1)
+	k.hub = NewHub(k, 1, 2)
 	return k
 }
 
@@ -372,7 +372,7 @@ func TestJumpToALowerRevision(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newKeyspace(t)
 		k.put("a", "2")
-		k.hub = NewHub(k, 9) // the revision before the heal
+		k.hub = NewHub(k, 9, 2) // the revision before the heal
 		c := k.connect(Config{})
 		c.stream.Create(Create{Range: wire.One("a")})
 		require.True(t, c.next().Created)

@@ -178,7 +178,7 @@ func (m simulated) start(rec *wal.Recovered) (err error) {
 		}
 	}
 	v := m.machine.View()
-	m.hub = watch.NewHub(m, v.KV.Rev())
+	m.hub = watch.NewHub(m, v.KV.Rev(), 2)
 	m.paths = watch.NewPaths(m, v.Tree.Index)
 	m.started(rec)
 	cfg := m.config(rec)

@@ -42,7 +42,7 @@ func NewMember(t *testing.T) *Member {
 	m, err := machine.Open(machine.Config{MaxLearners: 1}, mem.New())
 	require.NoError(t, err)
 	b := &Member{T: t, Machine: m, ID: 0xa1, Lead: 0xa1}
-	b.hub = watch.NewHub(b, m.View().KV.Rev())
+	b.hub = watch.NewHub(b, m.View().KV.Rev(), 2)
 	entries, err := cluster.BootstrapEntries(
 		[]cluster.Member{{ID: b.ID, PeerURLs: []string{"http://127.0.0.1:1"}}})
 	require.NoError(t, err)

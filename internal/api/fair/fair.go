@@ -4,7 +4,6 @@ package fair
 
 import (
 	"context"
-	"runtime"
 	"sync"
 	"time"
 
@@ -41,9 +40,10 @@ type Processors struct {
 
 // NewProcessors returns a queue in which a read fails only if no waiting read gets its turn for
 // timeout, as when a disk hangs. A queue that is only long fails no read, because etcd serves them
-// all. It leaves one slot of Go's scheduler to all other work: cmd/cairn adds that slot.
-func NewProcessors(timeout time.Duration) *Processors {
-	seats := int64(max(runtime.GOMAXPROCS(0)-1, 1))
+// all. processors comes from memory.Limit.Processors. The queue leaves one of them to all other
+// work: cmd/cairn adds that one to Go's scheduler.
+func NewProcessors(processors int, timeout time.Duration) *Processors {
+	seats := int64(max(processors-1, 1))
 	return &Processors{timeout: timeout, start: time.Now(),
 		queue: turns.Queue{Window: seats * Seat, Seat: Seat, Limit: maxReads}}
 }

@@ -25,9 +25,7 @@ func TestSender(t *testing.T) {
 }
 
 func oneProcessor() *Processors {
-	p := NewProcessors(time.Minute)
-	p.queue.Window = Seat
-	return p
+	return NewProcessors(1, time.Minute)
 }
 
 func TestAReadWaitsForOneReadOfANoisyClient(t *testing.T) {

@@ -108,7 +108,7 @@ func NewKeys(b Backend, l Log, a *access.HTTP, clusterID string) *Keys {
 		id:      clusterID,
 		metrics: newKeyMetrics(),
 
-		Processors: fair.NewProcessors(b.RequestTimeout()),
+		Processors: fair.NewProcessors(1, b.RequestTimeout()), // a member sets the queue of v3
 		Overloads:  overload.NewCounter(nil),
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -25,12 +24,8 @@ func TestListingsAndDeletionsTakeTurns(t *testing.T) {
 			s.keys.work(&keyRequest{method: http.MethodDelete, path: "/d", recursive: true}))
 
 		require.Equal(t, http.StatusOK, s.send("GET", "/v2/keys/d", "", "").Code)
-		var turn *turns.Call
-		for range max(runtime.GOMAXPROCS(0)-1, 1) { // so the listing has left its seat
-			var err error
-			turn, err = s.keys.Processors.Enter(t.Context(), fair.Sender("noisy", ""), fair.Seat)
-			require.NoError(t, err)
-		}
+		turn, err := s.keys.Processors.Enter(t.Context(), fair.Sender("noisy", ""), fair.Seat)
+		require.NoError(t, err, "the listing has left the only seat")
 		require.Equal(t, http.StatusOK, s.send("GET", "/v2/keys/d/a", "", "").Code)
 		listed := make(chan int)
 		go func() { listed <- s.send("GET", "/v2/keys/d", "", "").Code }()
@@ -64,14 +59,8 @@ func TestAListingHasNoSeatWhileItsClientDoesNotRead(t *testing.T) {
 		r := httptest.NewRequestWithContext(context.Background(), "GET", "/v2/keys/d", nil)
 		go s.handler.ServeHTTP(w, r)
 		synctest.Wait()
-		var seats []*turns.Call
-		for range max(runtime.GOMAXPROCS(0)-1, 1) {
-			turn, err := s.keys.Processors.Enter(t.Context(), fair.Sender("", ""), 2*fair.Seat)
-			require.NoError(t, err)
-			seats = append(seats, turn)
-		}
-		for _, turn := range seats {
-			s.keys.Processors.Leave(turn)
-		}
+		turn, err := s.keys.Processors.Enter(t.Context(), fair.Sender("", ""), 2*fair.Seat)
+		require.NoError(t, err)
+		s.keys.Processors.Leave(turn)
 	})
 }

@@ -82,7 +82,7 @@ func TestLargeWatchResponsesShareMemory(t *testing.T) {
 func testLargeWatchResponsesShareMemory(t *testing.T) {
 	b, s := withLargeValues(t, 0)
 	b.must(t, wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("b")})
-	b.hub = watch.NewHub(b, b.KV().Rev())
+	b.hub = watch.NewHub(b, b.KV().Rev(), 2)
 	q := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("a"), RangeEnd: []byte("b"), PrevKv: true,
 			StartRevision: b.KV().Rev()}}}
@@ -199,7 +199,7 @@ func TestWatchThroughTheGatewayHasALowerLimit(t *testing.T) {
 	b, s := withLargeValues(t, 0)
 	b.must(t, wire.KindPut, &pb.PutRequest{Key: []byte("az"), Value: make([]byte, 5<<20)})
 	b.must(t, wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("b")})
-	b.hub = watch.NewHub(b, b.KV().Rev())
+	b.hub = watch.NewHub(b, b.KV().Rev(), 2)
 	q := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("a"), RangeEnd: []byte("b"), PrevKv: true,
 			StartRevision: b.KV().Rev()}}}

@@ -49,7 +49,7 @@ type member struct {
 func newMember(t testing.TB) *member {
 	m, err := machine.Open(machine.Config{MaxLearners: 1}, mem.New())
 	require.NoError(t, err)
-	b := &member{machine: m, hub: watch.NewHub(nil, 1)}
+	b := &member{machine: m, hub: watch.NewHub(nil, 1, 2)}
 	b.leases.Store(100)
 	entries, err := cluster.BootstrapEntries(
 		[]cluster.Member{{ID: b.MemberID(), PeerURLs: []string{"http://127.0.0.1:1"}}})

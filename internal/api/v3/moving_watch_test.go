@@ -50,7 +50,7 @@ func (d *hangingDisk) hang() {
 func TestAnIdleWatchLearnsItsRevisionBeforeItMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, disk := newMember(t), &hangingDisk{changed: make(chan struct{})}
-		b.hub = watch.NewHub(b, b.KV().Rev())
+		b.hub = watch.NewHub(b, b.KV().Rev(), 2)
 		s := newTestServer(t, b, func(c *Config) {
 			c.Health, c.ElectionTimeout = disk, time.Second
 		})

@@ -60,7 +60,7 @@ func TestListingsInATinyContainerPassAPausedReader(t *testing.T) {
 func TestAPausedJSONWatcherCountsUntilItsCallEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := withLargeValues(t, 0)
-		b.hub = watch.NewHub(b, b.KV().Rev())
+		b.hub = watch.NewHub(b, b.KV().Rev(), 2)
 		s := newTestServer(t, b, func(c *Config) { c.Memory = 64 << 20 })
 		interrupted := make(chan struct{})
 		caller := &rpc.Caller{Interrupt: func() { close(interrupted) }}

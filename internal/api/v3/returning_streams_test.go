@@ -18,7 +18,7 @@ import (
 // isolatedServer returns a member without a quorum.
 func isolatedServer(t *testing.T) *Server {
 	b := newMember(t)
-	b.hub = watch.NewHub(b, b.KV().Rev())
+	b.hub = watch.NewHub(b, b.KV().Rev(), 2)
 	return newTestServer(t, b, func(c *Config) {
 		c.ElectionTimeout = time.Second
 		c.Health = &hangingDisk{

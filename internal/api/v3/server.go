@@ -102,13 +102,14 @@ func New(b Backend, cfg Config) *Server {
 		cfg.Pools = cfg.Memory.NewPools(int64(cfg.MaxRequestBytes + OverheadBytes))
 	}
 	s := &Server{health: health.NewServer(), quit: make(chan struct{})}
+	processors := cfg.Memory.Processors(cfg.MaxRequestBytes)
 	c := &service{
 		Member:      b,
 		history:     b,
 		cfg:         cfg,
 		pinnedViews: &pinnedViews{newest: func() mvcc.View { return b.View().KV }},
 		responses:   newResponseBudget(&cfg.Pools.Responses),
-		processors:  fair.NewProcessors(b.RequestTimeout()),
+		processors:  fair.NewProcessors(processors, b.RequestTimeout()),
 		access: &access.GRPC{
 			State:        b,
 			Users:        cfg.Users,

@@ -115,6 +115,25 @@ func TestLongReadsWaitForAProcessor(t *testing.T) {
 	})
 }
 
+func TestTheMemoryLimitBoundsTheLongReads(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(65))
+	for request, seats := range map[int]int{1 << 20: 31, 8 << 20: 7} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTestServer(t, withKeys(t), func(c *Config) {
+				c.Memory, c.MaxRequestBytes = 1<<30, request
+			})
+			const reads = 100
+			for range reads {
+				go func() {
+					_, _ = s.Processors().Enter(t.Context(), fair.Sender("", ""), turns.MaxCost)
+				}()
+			}
+			synctest.Wait()
+			require.Equal(t, reads-seats, s.Processors().Stats().Waiting)
+		})
+	}
+}
+
 func TestTheLogOfSlowCallsIsBounded(t *testing.T) {
 	var s slowCalls
 	now, lines := time.Unix(1, 0), 0

@@ -8,6 +8,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"maps"
 	"math"
@@ -43,6 +44,9 @@ const (
 	loadCallers = 50
 )
 
+// coreCounts are the values of GOMAXPROCS that cairn wants on 2, 64 and 192 cores.
+var coreCounts = []int{3, 65, 193}
+
 // load is a request that all callers send at once.
 type load struct {
 	endpoint string // from access.Methods, access.Routes or access.OpenPeerPages
@@ -63,6 +67,17 @@ type outcome struct {
 	always    bool // it also runs without -memory.all
 }
 
+func (l load) title() string {
+	name := strings.NewReplacer("/", " ", "*", "any").Replace(l.endpoint + " " + l.name)
+	return strings.Join(strings.Fields(name), " ")
+}
+
+// cores returns the one count with which the load runs, because all three would take too long. The
+// title chooses it, so that a new load moves no other one.
+func (l load) cores() int {
+	return coreCounts[crc32.ChecksumIEEE([]byte(l.title()))%uint32(len(coreCounts))]
+}
+
 func TestEveryEndpointHasALoad(t *testing.T) {
 	var have []string
 	for _, l := range loads() {
@@ -77,40 +92,51 @@ func TestEveryEndpointHasALoad(t *testing.T) {
 		"add the worst input of the endpoint to memory_loads_test.go")
 }
 
+func TestMemoryLimit(t *testing.T) {
+	t.Run("crowds", runCrowds)
+	t.Run("loads", runLoads)
+}
+
 // The member has more values than its memory holds. The loads run one after the other, so each one
 // also finds the garbage and the caches of the earlier ones.
-func TestMemoryLimit(t *testing.T) {
+func runLoads(t *testing.T) {
 	m := process.StartSingle(t, "--memory-limit", fmt.Sprint(limitMiB, "MiB"), "--bcrypt-cost", "4",
 		"--enable-pprof", "--audit-log", filepath.Join(t.TempDir(), "audit"))
 	fillForLoads(t, m)
+	m.Stop()
 	saved := t.TempDir()
-	if *allLoads {
-		m.Stop()
-		require.NoError(t, os.CopyFS(saved, os.DirFS(m.Dir)))
-		m.Start()
-	}
-	for _, l := range loads() {
-		if !l.always && !*allLoads {
-			continue
-		}
-		name := strings.NewReplacer("/", " ", "*", "any").Replace(l.endpoint + " " + l.name)
-		spoiled := false
-		passed := t.Run(strings.Join(strings.Fields(name), " "), func(t *testing.T) {
-			spoiled = l.spoils
-			l.run(t, m)
-		})
-		if (spoiled || !passed) && *allLoads {
-			m.Kill()
-			require.NoError(t, os.RemoveAll(m.Dir))
-			require.NoError(t, os.CopyFS(m.Dir, os.DirFS(saved)))
-			m.Start()
+	require.NoError(t, os.CopyFS(saved, os.DirFS(m.Dir)))
+	for _, cores := range coreCounts {
+		spoiled := true
+		for _, l := range loads() {
+			if l.cores() != cores || (!l.always && !*allLoads) {
+				continue
+			}
+			t.Run(fmt.Sprint(l.title(), " on ", cores), func(t *testing.T) {
+				m.T = t
+				if spoiled {
+					m.Kill()
+					require.NoError(t, os.RemoveAll(m.Dir))
+					require.NoError(t, os.CopyFS(m.Dir, os.DirFS(saved)))
+					startOnCores(m, cores)
+				}
+				defer func() { spoiled = l.spoils || t.Failed() }()
+				peak := l.run(t, m, slices.Repeat([][]byte{l.body()}, loadCallers))
+				assert.Less(t, peak, limitMiB*3/2, "MiB")
+			})
 		}
 	}
 }
 
-func (l load) run(t *testing.T, m *process.Member) {
+func startOnCores(m *process.Member, cores int) {
+	m.Under = []string{"env", fmt.Sprint("GOMAXPROCS=", cores)}
+	m.Start()
+}
+
+// run sends each body from a caller of its own. It returns the peak of the member's memory in MiB.
+func (l load) run(t *testing.T, m *process.Member, bodies [][]byte) int {
 	// The heaviest load needs a minute of CPU time.
-	ctx, token, body := t.Context(), "", l.body()
+	ctx, token := t.Context(), ""
 	if !l.anonymous {
 		login, err := m.Connect().Authenticate(ctx, "root", "secret")
 		require.NoError(t, err)
@@ -125,7 +151,7 @@ func (l load) run(t *testing.T, m *process.Member) {
 		call = l.callWebSocket
 	}
 	var callers errgroup.Group
-	for range loadCallers {
+	for _, body := range bodies {
 		callers.Go(func() error { return l.judge(call(ctx, m, token, body)) })
 	}
 	assert.NoError(t, callers.Wait())
@@ -134,7 +160,7 @@ func (l load) run(t *testing.T, m *process.Member) {
 	peak, err := strconv.Atoi(string(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindSubmatch(status)[1]))
 	require.NoError(t, err)
 	t.Logf("peak %d MiB", peak>>10)
-	assert.Less(t, peak>>10, limitMiB*3/2, "MiB")
+	return peak >> 10
 }
 
 func (o outcome) judge(err error) error {
