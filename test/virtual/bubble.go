@@ -1,6 +1,9 @@
 package virtual
 
 import (
+	"cmp"
+	"flag"
+	"hash/crc32"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -8,9 +11,27 @@ import (
 	"time"
 )
 
-// Test runs f in virtual time.
+// ManyCores is the value of GOMAXPROCS that cairn sets on 64 cores, with enough memory.
+const ManyCores = 65
+
+var allCores = flag.Int("virtual.cores", 0, "GOMAXPROCS for all tests; with 0, each test chooses")
+
+// Test runs f in virtual time. One test in four has ManyCores. Its name decides that, so that a
+// failure can be repeated.
 func Test(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
+	cores := 0
+	if crc32.ChecksumIEEE([]byte(t.Name()))%4 == 0 {
+		cores = ManyCores
+	}
+	TestOnCores(t, cores, f)
+}
+
+// TestOnCores is Test with a value of GOMAXPROCS. 0 stands for the cores of this machine.
+func TestOnCores(t *testing.T, cores int, f func(t *testing.T)) {
+	t.Helper()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(cmp.Or(*allCores, cores)))
+	t.Log("GOMAXPROCS is", runtime.GOMAXPROCS(0))
 	// A channel must not leave its bubble, but pools of objects keep some for two collections.
 	runtime.GC()
 	runtime.GC()

@@ -24,6 +24,8 @@
 //	go test ./test/virtual -run Seeds -virtual.seed 7 -virtual.seeds 1 -virtual.log -v
 //	go test ./test/virtual -run Seeds -virtual.seed 1000 -virtual.for 5m
 //
+// A part of the scenarios and seeds runs with many cores. With -virtual.cores 65, all of them do.
+//
 // TestRecipesKeepTheirGuarantees crosses each call of the Go client that waits or holds something
 // with each mishap. A new call of that kind is a row of recipeCalls (recipes_test.go).
 //

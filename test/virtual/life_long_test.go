@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
 	"slices"
@@ -105,8 +104,6 @@ func drawLife(t *testing.T, seed uint64) (pace, virtual.Features) {
 }
 
 func TestLives(t *testing.T) {
-	// Little happens at one moment, so further processors would only be woken and put to sleep.
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	count := *seedCount
 	if count == 0 {
@@ -116,7 +113,8 @@ func TestLives(t *testing.T) {
 		p, features := drawLife(t, seed)
 		t.Run(fmt.Sprint(p.name, "-", seed), func(t *testing.T) {
 			t.Logf("%+v", features)
-			virtual.Test(t, func(t *testing.T) {
+			// Little happens at one moment, so further cores would only wake up and sleep again.
+			virtual.TestOnCores(t, 1, func(t *testing.T) {
 				c := virtual.New(t, features)
 				l := &life{Cluster: c, t: t, pace: p, chance: rand.New(rand.NewPCG(seed, 1)),
 					began: time.Now(), urls: c.URLs(), etcd: c.Etcd(c.URLs()...),

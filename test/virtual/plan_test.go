@@ -28,6 +28,8 @@ type plan struct {
 	quiet, idle bool
 	// latePassword gives ETCD_ROOT_PASSWORD to each member that starts after a fault.
 	latePassword bool
+	// cores is GOMAXPROCS, or 0 for the cores of this machine.
+	cores int
 }
 
 // user is a program with its own client.
@@ -184,6 +186,7 @@ func draw(seed uint64) plan {
 	if p.Passwords && oneIn(2) {
 		p.TokenTTL = shortTokenTTL
 	}
+	p.cores = pick(r, 0, 0, 0, virtual.ManyCores)
 	return p
 }
 

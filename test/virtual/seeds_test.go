@@ -38,7 +38,7 @@ func TestSeeds(t *testing.T) {
 // check carries out a plan, and fails the test for each rule that is broken.
 func check(t *testing.T, p plan) (r record) {
 	t.Log(p)
-	virtual.Test(t, func(t *testing.T) { r = carryOut(t, p) })
+	virtual.TestOnCores(t, p.cores, func(t *testing.T) { r = carryOut(t, p) })
 	seen := map[finding]int{}
 	for _, f := range judge(p, r) {
 		kind := finding{rule: f.rule, fault: f.fault, what: f.what}
