@@ -21,7 +21,6 @@ import (
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/base/malloc"
-	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/config/flags"
 	"github.com/cairn-kv/cairn/internal/datadir"
@@ -167,7 +166,7 @@ func serve(opts *flags.Options) int {
 	defer log.Close()
 	opts.Log(cfg.Logger)
 	adoptLibraryLogs(&cfg)
-	setProcessors(memory.Limit(opts.Config.Memory()), cfg.Logger)
+	setProcessors(&opts.Config, cfg.Logger)
 	var serving atomic.Bool
 	defer tuneRuntime(&serving, cfg.MemoryLimit)()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)

@@ -6,6 +6,7 @@ import (
 	"runtime"
 
 	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 // setProcessors sets the number of processors of the whole process. Programs that embed a member
@@ -14,7 +15,7 @@ import (
 // The memory limit also bounds the variable GOMAXPROCS, which charts often set to the cores of the
 // node. Go keeps caches for each processor. And with far more processors than work, it takes the
 // garbage collector for too expensive, and lets the heap grow beyond its limit.
-func setProcessors(limit memory.Limit, log *slog.Logger) {
+func setProcessors(cfg *config.Config, log *slog.Logger) {
 	if os.Getenv("GOMAXPROCS") == "" {
 		// One more than the machine has: when compactions and garbage collection keep all of them
 		// busy, a request still finds one, and the kernel runs it soon. Otherwise each of its
@@ -22,7 +23,7 @@ func setProcessors(limit memory.Limit, log *slog.Logger) {
 		// machine, and a second one would slow down normal requests.
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
 	}
-	wanted := runtime.GOMAXPROCS(0)
+	wanted, limit := runtime.GOMAXPROCS(0), memory.Limit(cfg.Memory())
 	allowed := limit.Processors(0) // the size of requests matters only to the reads
 	if allowed < wanted {
 		runtime.GOMAXPROCS(allowed)

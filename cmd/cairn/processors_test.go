@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 func TestTheMemoryLimitBoundsGOMAXPROCS(t *testing.T) {
@@ -16,7 +16,7 @@ func TestTheMemoryLimitBoundsGOMAXPROCS(t *testing.T) {
 	for _, c := range []struct {
 		variable string
 		atStart  int
-		limit    memory.Limit
+		limit    int64
 		want     int
 		logged   bool
 	}{
@@ -30,8 +30,18 @@ func TestTheMemoryLimitBoundsGOMAXPROCS(t *testing.T) {
 		t.Setenv("GOMAXPROCS", c.variable)
 		runtime.GOMAXPROCS(c.atStart)
 		var out strings.Builder
-		setProcessors(c.limit, slog.New(slog.NewTextHandler(&out, nil)))
+		setProcessors(&config.Config{MemoryLimit: c.limit}, slog.New(slog.NewTextHandler(&out, nil)))
 		require.Equal(t, c.want, runtime.GOMAXPROCS(0), "%+v", c)
 		require.Equal(t, c.logged, strings.Contains(out.String(), "lowered GOMAXPROCS"), "%+v", c)
 	}
+}
+
+// A pod mostly has no flag, and its limit is that of its container.
+func TestTheDefaultMemoryLimitBoundsGOMAXPROCS(t *testing.T) {
+	const cores = 2000
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(cores))
+	t.Setenv("GOMAXPROCS", "2000")
+	cfg := config.Default()
+	setProcessors(&cfg, slog.New(slog.DiscardHandler))
+	require.EqualValues(t, min(cores, cfg.Memory()/(32<<20)), runtime.GOMAXPROCS(0))
 }

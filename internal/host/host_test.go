@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -49,6 +50,7 @@ type rig struct {
 	live, dead atomic.Int64
 	quota      int64
 	memory     memory.Limit
+	maxRequest int // 0 stands for 1 MiB
 	// What the engine's Record calls first, if anything.
 	onRecord atomic.Pointer[func()]
 	// The largest database that the host compares at its start.
@@ -121,7 +123,7 @@ func (r *rig) start() {
 		Settings: replica.Settings{Raft: replica.Raft{Tick: 100 * time.Millisecond,
 			ElectionTicks: 10, PreVote: true, Memory: r.memory},
 			Name: "a", ClientURLs: []string{"http://a:2379"}, CheckAtStart: r.checkAtStart,
-			Version: "3.7.0", MaxRequestBytes: 1 << 20, QuotaBytes: r.quota}})
+			Version: "3.7.0", MaxRequestBytes: cmp.Or(r.maxRequest, 1<<20), QuotaBytes: r.quota}})
 	require.NoError(r.t, err)
 }
 

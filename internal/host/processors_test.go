@@ -24,7 +24,7 @@ func TestTheMemoryLimitBoundsTheReadsOfHistory(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(65))
 	synctest.Test(t, func(t *testing.T) {
 		r := prepareRig(t, "a")
-		r.memory = 256 << 20
+		r.memory, r.maxRequest = 512<<20, 4<<20
 		r.start()
 		defer func() { require.NoError(t, r.h.Stop()) }()
 		r.awaitReady()
