@@ -186,7 +186,9 @@ func draw(seed uint64) plan {
 	if p.Passwords && oneIn(2) {
 		p.TokenTTL = shortTokenTTL
 	}
-	p.cores = pick(r, 0, 0, 0, virtual.ManyCores)
+	if seed%4 == 0 { // a draw would give many cores to only one of the fixed seeds
+		p.cores = virtual.ManyCores
+	}
 	return p
 }
 
