@@ -30,7 +30,8 @@ func TestTheMemoryLimitBoundsGOMAXPROCS(t *testing.T) {
 		t.Setenv("GOMAXPROCS", c.variable)
 		runtime.GOMAXPROCS(c.atStart)
 		var out strings.Builder
-		setProcessors(&config.Config{MemoryLimit: c.limit}, slog.New(slog.NewTextHandler(&out, nil)))
+		cfg := config.Config{MemoryLimit: c.limit}
+		setProcessors(&cfg, slog.New(slog.NewTextHandler(&out, nil)))
 		require.Equal(t, c.want, runtime.GOMAXPROCS(0), "%+v", c)
 		require.Equal(t, c.logged, strings.Contains(out.String(), "lowered GOMAXPROCS"), "%+v", c)
 	}
