@@ -12,13 +12,11 @@ package cairntest
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net/url"
 	"os"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -26,6 +24,7 @@ import (
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	settings "github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/wire/callstream"
@@ -127,7 +126,7 @@ func (s *Server) start() error {
 	for ; ; time.Sleep(10 * time.Millisecond) {
 		var err error
 		s.member, err = cairn.Start(ctx, s.cfg)
-		if !errors.Is(err, syscall.EADDRINUSE) || ctx.Err() != nil {
+		if !errno.IsAddressInUse(err) || ctx.Err() != nil {
 			return err
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"os"
 	"runtime"
 	"strings"
-	"syscall"
 
 	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/logging"
 	forpeople "github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/config"
@@ -34,7 +34,7 @@ func isEtcd(arg0 string) bool { return programName(runtime.GOOS, arg0) == "etcd"
 func failureText(what string, cause error) string {
 	text := fmt.Sprintf("cairn: %s: %s\n", what, strings.TrimPrefix(cause.Error(), "cairn: "))
 	listen, _ := errors.AsType[*net.OpError](cause)
-	if listen == nil || !errors.Is(listen, syscall.EADDRINUSE) {
+	if listen == nil || !errno.IsAddressInUse(listen) {
 		return text
 	}
 	if address, ok := listen.Addr.(*net.TCPAddr); ok {

@@ -31,10 +31,10 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/datadir/layout"
@@ -195,8 +195,8 @@ func (d Dir) OpenLog(o wal.Options) (*wal.Log, *wal.Recovered, error) {
 func syncNames(fs vfs.FS, dir string) error {
 	for parent := filepath.Dir(dir); parent != dir; parent = filepath.Dir(dir) {
 		err := vfs.SyncDir(fs, parent)
-		if err != nil && !errors.Is(err, os.ErrPermission) && !errors.Is(err, syscall.EINVAL) &&
-			!errors.Is(err, syscall.EROFS) {
+		if err != nil && !errors.Is(err, os.ErrPermission) && !errno.IsInvalid(err) &&
+			!errno.IsReadOnly(err) {
 			return err
 		}
 		dir = parent

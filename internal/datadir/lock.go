@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"syscall"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -34,7 +34,7 @@ func (r reading) Lock(name string) (io.Closer, error) {
 		return noLock{}, nil
 	}
 	lock, err := r.FS.Lock(name)
-	if errors.Is(err, syscall.EROFS) {
+	if errno.IsReadOnly(err) {
 		return noLock{}, nil
 	}
 	return lock, err

@@ -8,10 +8,10 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
@@ -245,12 +245,12 @@ func (s *Start) settle() error {
 	if err := p.Err(); err != nil {
 		return err
 	}
-	var err error = syscall.EBUSY
+	var err error = errno.Busy
 	if !pinned {
 		err = d.settle()
 	}
 	switch {
-	case errors.Is(err, syscall.EBUSY), errors.Is(err, syscall.EXDEV):
+	case errno.IsUnmovable(err):
 		s.warn("the data of this member stay in %s, because a link or a mount point keeps it from "+
 			"becoming %s. They may be on another disk, and scripts that copy or delete %[2]s miss "+
 			"them. Stop the member, move etcd's files out of %[2]s, move the files of %[1]s into "+

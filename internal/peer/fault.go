@@ -4,8 +4,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"syscall"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -16,7 +16,7 @@ func FaultOf(err error) wire.LinkFault {
 	op, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case op != nil && op.Op == "proxyconnect": // it tells nothing of the member
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errno.IsConnectionRefused(err):
 		return wire.LinkDown
 	case errors.Is(err, cluster.ErrStarting):
 		return wire.LinkStarting

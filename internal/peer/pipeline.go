@@ -8,12 +8,12 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -178,7 +178,7 @@ func (p *peer) exchange(
 	req.Header.Set("Content-Type", contentType)
 	resp, err := way.RoundTrip(req)
 	if err != nil {
-		p.connectFailed(u, errors.Is(err, syscall.ECONNREFUSED), contactCount)
+		p.connectFailed(u, errno.IsConnectionRefused(err), contactCount)
 		return 0, err
 	}
 	defer resp.Body.Close()

@@ -7,10 +7,10 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
@@ -84,7 +84,7 @@ func (in *streamReader) open(attempt int) (io.ReadCloser, error) {
 	if err != nil {
 		// A connection may be reset because the process is just ending, or only because it is
 		// overloaded. The next attempt shows which.
-		p.connectFailed(u, errors.Is(err, syscall.ECONNREFUSED) || attempt > 1 && refused(err),
+		p.connectFailed(u, errno.IsConnectionRefused(err) || attempt > 1 && refused(err),
 			contactCount)
 		return nil, err
 	}

@@ -12,11 +12,11 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -153,7 +153,7 @@ func (p *peer) insist(
 		broken := status == 0 || status == http.StatusRequestTimeout ||
 			status >= http.StatusBadGateway
 		switch {
-		case path == pathTransfer && errors.Is(err, syscall.ECONNREFUSED):
+		case path == pathTransfer && errno.IsConnectionRefused(err):
 			return status, err // the member is down, and raft notices when it is back
 		case !broken || ctx.Err() != nil || time.Since(began) > p.t.resumeWithin():
 			return status, err

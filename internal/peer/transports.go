@@ -11,9 +11,9 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 )
@@ -185,8 +185,8 @@ func (c *timedConn) Write(b []byte) (written int, _ error) {
 // refused reports whether an error means that nothing listens at the address, or that the process
 // has just ended.
 func refused(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) ||
-		errors.Is(err, syscall.EPIPE) ||
+	return errno.IsConnectionRefused(err) || errno.IsConnectionReset(err) ||
+		errno.IsBrokenPipe(err) ||
 		// errors of Unix sockets
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, fs.ErrNotExist)

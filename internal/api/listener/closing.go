@@ -5,8 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"os"
-	"syscall"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/logging"
 )
 
@@ -30,7 +30,7 @@ func (c *Conn) failed(err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) || c.broken.Swap(true) {
 		return
 	}
-	if errors.Is(err, syscall.ETIMEDOUT) {
+	if errno.IsConnectionTimedOut(err) {
 		c.logEnd("the other side acknowledges no data")
 	}
 }

@@ -16,9 +16,9 @@ import (
 	"net/url"
 	"os"
 	"sync"
-	"syscall"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 )
 
@@ -146,9 +146,9 @@ func removeStaleSocket(socket string) error {
 	c, err := net.DialTimeout("unix", socket, time.Second)
 	if err == nil {
 		_ = c.Close()
-		return fmt.Errorf("%s: %w", socket, syscall.EADDRINUSE)
+		return fmt.Errorf("%s: %w", socket, errno.AddressInUse)
 	}
-	if errors.Is(err, syscall.ECONNREFUSED) {
+	if errno.IsConnectionRefused(err) {
 		_ = os.Remove(socket)
 	}
 	return nil
@@ -185,8 +185,7 @@ func (l *Listener) URL() string {
 // MayAcceptAgain reports whether a listener still works after an error of Accept: the process had
 // no file left for a connection, or the client has gone. It waits a moment before it says so.
 func MayAcceptAgain(err error) bool {
-	again := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) ||
-		errors.Is(err, syscall.ECONNABORTED)
+	again := errno.IsOutOfFiles(err) || errno.IsConnectionAborted(err)
 	if again {
 		time.Sleep(outOfFiles)
 	}
@@ -225,7 +224,7 @@ func (l *Listener) admit(c *Conn, route func(*Conn) (serve func(), err error)) {
 	}
 	err := l.secureConn(c)
 	// The TCP check of a load balancer connects, and then closes or resets the connection.
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
+	if err != nil && !errors.Is(err, io.EOF) && !errno.IsConnectionReset(err) {
 		l.logRejected(c, err)
 	}
 	var serve func()

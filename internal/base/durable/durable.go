@@ -7,7 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"syscall"
+
+	"github.com/cairn-kv/cairn/internal/base/errno"
 )
 
 // FS has the steps of a durable write.
@@ -89,7 +90,7 @@ func (osFS) SyncDir(dir string) error {
 	if err == nil {
 		err = errors.Join(f.Sync(), f.Close())
 	}
-	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EINVAL) ||
+	if errors.Is(err, os.ErrPermission) || errno.IsInvalid(err) ||
 		errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}

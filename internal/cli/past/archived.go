@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"syscall"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -15,6 +14,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
@@ -191,7 +191,7 @@ func (h *history) fromArchive(ctx context.Context, cfg *client.Config) error {
 			h.Note("The changes of an earlier timeline are missing: %v", t.Faults[0])
 		}
 	}
-	if file, ok := errors.AsType[*os.PathError](failed); ok && file.Err == syscall.EPIPE {
+	if file, ok := errors.AsType[*os.PathError](failed); ok && errno.IsBrokenPipe(file.Err) {
 		return etcdctl.ErrReported // nobody reads the output any more
 	}
 	if failed = errors.Join(h.flush(), failed); failed != nil {

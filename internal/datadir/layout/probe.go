@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
@@ -30,7 +30,7 @@ func (p *Probe) Err() error {
 	switch {
 	case p.err == nil:
 		return nil
-	case errors.Is(p.err, os.ErrPermission), errors.Is(p.err, syscall.ELOOP):
+	case errors.Is(p.err, os.ErrPermission), errno.IsLinkLoop(p.err):
 		return fmt.Errorf("cairn: user %d cannot reach the data: %w: check the path, and run "+
 			"cairn as the owner of the files, or give them to this user", os.Geteuid(), p.err)
 	}

@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -94,7 +94,7 @@ func (d *dir) Get(ctx context.Context, name string) ([]byte, error) {
 }
 
 func markRefusal(err error) error {
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EISDIR) {
+	if errors.Is(err, fs.ErrPermission) || errno.IsDirectory(err) {
 		return Refused(err)
 	}
 	return err

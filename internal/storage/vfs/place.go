@@ -6,7 +6,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"syscall"
+
+	"github.com/cairn-kv/cairn/internal/base/errno"
 )
 
 // Place says how the operator has tied a directory to a disk. To rename, replace or delete such a
@@ -48,7 +49,7 @@ func (osFS) Place(name string) (p Place) {
 		return p
 	}
 	p.Link, err = os.Readlink(name)
-	if !errors.Is(err, syscall.EINVAL) { // it is no link
+	if !errno.IsInvalid(err) { // it is no link
 		p.noteFailure(err)
 	}
 	p.FixedParent = fixedParent(name)

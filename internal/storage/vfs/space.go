@@ -1,14 +1,11 @@
 package vfs
 
 import (
-	"errors"
-	"syscall"
+	"github.com/cairn-kv/cairn/internal/base/errno"
 )
 
 // IsNoSpace reports whether err says that a disk, or the user's part of it, is full.
-func IsNoSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
+func IsNoSpace(err error) bool { return errno.IsNoSpace(err) }
 
 // Retry calls op again while it fails for lack of space, and wait returns true. A nil wait never
 // does. op must not sync older data: after a failed sync, the system may have dropped them.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
-	"syscall"
 	"unsafe"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 )
 
@@ -117,7 +117,7 @@ func (f *UncachedFile) readPiece(offset int64) error {
 	f.piece = nil
 	return f.queue.Do(debt, func() error {
 		n, err := f.File.ReadAt(room, from)
-		if int64(n) < wanted && f.direct && errors.Is(err, syscall.EINVAL) {
+		if int64(n) < wanted && f.direct && errno.IsInvalid(err) {
 			// The file system has accepted the flag, but has other rules for such reads.
 			f.direct = !setDirect(f.File, false)
 			n, err = f.File.ReadAt(room, from)

@@ -9,10 +9,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 )
 
@@ -56,20 +56,18 @@ func SyncDir(fs FS, dir string) error {
 func IsNotExist(err error) bool { return errors.Is(err, os.ErrNotExist) }
 
 // IsAbsent reports whether err proves that a path does not exist. Nothing exists below a file.
-func IsAbsent(err error) bool { return IsNotExist(err) || errors.Is(err, syscall.ENOTDIR) }
+func IsAbsent(err error) bool { return IsNotExist(err) || errno.IsNotDirectory(err) }
 
 // IsUnreadable reports whether a call to the file system has failed. Such an error says nothing
 // about a file: neither that it is missing, nor that its content is wrong.
 func IsUnreadable(err error) bool {
-	_, failed := errors.AsType[syscall.Errno](err)
-	return failed && !IsAbsent(err)
+	return errno.IsOfSystem(err) && !IsAbsent(err)
 }
 
 // IsExhausted reports whether a call has failed for lack of descriptors or memory. The file and
 // its disk may be sound.
 func IsExhausted(err error) bool {
-	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) ||
-		errors.Is(err, syscall.ENOMEM)
+	return errno.IsOutOfFiles(err) || errno.IsOutOfMemory(err)
 }
 
 // ReadFile returns the content of a file of at most max bytes.

@@ -4,8 +4,8 @@ package wal
 
 import (
 	"errors"
-	"syscall"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -16,5 +16,5 @@ func lockFile(vfs.File) error { return nil }
 
 // unsupported reports whether the file system cannot do something optional.
 func unsupported(err error) bool {
-	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL)
+	return errors.Is(err, errors.ErrUnsupported) || errno.IsInvalid(err)
 }

@@ -9,11 +9,11 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"syscall"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/slowlock"
 	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -150,7 +150,7 @@ type Sizes struct {
 // Exists reports whether dir holds a log. It returns an error if it cannot find that out.
 func Exists(fs vfs.FS, dir string) (bool, error) {
 	segs, err := listSegments(fs, dir)
-	if errors.Is(err, syscall.ENOTDIR) {
+	if errno.IsNotDirectory(err) {
 		return false, nil
 	}
 	return len(segs) > 0, err

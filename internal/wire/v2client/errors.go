@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"syscall"
+
+	"github.com/cairn-kv/cairn/internal/base/errno"
 )
 
 var (
@@ -104,7 +105,7 @@ func Unreachable(err error) bool {
 	var timeout net.Error
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &late),
-		errors.Is(err, syscall.ECONNREFUSED):
+		errno.IsConnectionRefused(err):
 		return true
 	case errors.As(err, &op) && (op.Op == "dial" || op.Op == "read"):
 		return true
