@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // appMessages returns MsgApp messages with n entries of size bytes each, as a leader sends them.
@@ -36,12 +36,6 @@ func appMessages(from, to uint64, count, n, size int) []*raftpb.Message {
 		out[i] = m
 	}
 	return out
-}
-
-func cpu(who int) time.Duration {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(who, &u)
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // BenchmarkSend sends log entries between two Transports over loopback. With window 1, each message
@@ -103,7 +97,7 @@ func benchmarkSendAs(b *testing.B, keys *clustersecret.Keys, n, window, size int
 		answers <- struct{}{}
 	}
 	b.ReportAllocs()
-	began := cpu(syscall.RUSAGE_SELF)
+	began := testtime.CPU()
 	i := 0
 	for b.Loop() {
 		<-answers
@@ -114,7 +108,7 @@ func benchmarkSendAs(b *testing.B, keys *clustersecret.Keys, n, window, size int
 		<-answers
 	}
 	b.StopTimer()
-	b.ReportMetric(float64(cpu(syscall.RUSAGE_SELF)-began)/float64(i*n), "cpu-ns/entry")
+	b.ReportMetric(float64(testtime.CPU()-began)/float64(i*n), "cpu-ns/entry")
 	b.ReportMetric(float64(b.Elapsed())/float64(i*n), "ns/entry")
 	if got := received.Load(); got != int64(i*n) {
 		b.Fatalf("%d entries of %d", got, i*n)
@@ -154,7 +148,7 @@ func BenchmarkProcesses(b *testing.B) {
 			for range c.window {
 				answers <- struct{}{}
 			}
-			began := cpu(syscall.RUSAGE_SELF)
+			began := testtime.CPU()
 			i := 0
 			for b.Loop() {
 				<-answers
@@ -162,7 +156,7 @@ func BenchmarkProcesses(b *testing.B) {
 				i++
 			}
 			b.StopTimer()
-			own := cpu(syscall.RUSAGE_SELF) - began
+			own := testtime.CPU() - began
 			_ = in.Close()
 			_ = cmd.Wait()
 			b.ReportMetric(float64(own)/float64(i), "cpu-ns/message")

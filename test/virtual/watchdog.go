@@ -4,7 +4,6 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -20,9 +19,6 @@ type clockSample struct {
 }
 
 func sampleClock(ticks int64) clockSample {
-	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for wrong arguments
-
 	goroutines := []metrics.Sample{
 		{Name: "/sched/goroutines/running:goroutines"},
 		{Name: "/sched/goroutines/runnable:goroutines"},
@@ -31,7 +27,7 @@ func sampleClock(ticks int64) clockSample {
 
 	return clockSample{
 		ticks:   ticks,
-		cpu:     time.Duration(usage.Utime.Nano() + usage.Stime.Nano()),
+		cpu:     testtime.CPU(),
 		blocked: goroutines[0].Value.Uint64()+goroutines[1].Value.Uint64() <= 1,
 	}
 }

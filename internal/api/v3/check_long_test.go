@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestHostileTxnIsCheckedQuickly checks the largest transactions that fit into a request: 100,000
@@ -38,11 +39,11 @@ func TestHostileTxnIsCheckedQuickly(t *testing.T) {
 	}
 	for name, txn := range map[string]*wire.TxnRequest{"wide": wide,
 		"tree": {Success: ops(tree(16, 0))}, "deep": {Success: deep}} {
-		began := processorTime(t) // does not depend on the load of the machine
+		began := testtime.CPU() // does not depend on the load of the machine
 		if err := checkTxn(txn, 1<<30); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if took := processorTime(t) - began; took > 3*time.Second {
+		if took := testtime.CPU() - began; took > 3*time.Second {
 			t.Errorf("%s: checking took %v", name, took)
 		}
 	}

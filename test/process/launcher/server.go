@@ -87,17 +87,6 @@ func (s *Server) End() {
 // Dump makes the process write the stacks of its goroutines, and end.
 func (s *Server) Dump() { _ = s.Cmd.Process.Signal(syscall.SIGQUIT) }
 
-// Pause stops the process with SIGSTOP.
-func (s *Server) Pause() error { return s.Cmd.Process.Signal(syscall.SIGSTOP) }
-
-// Resume continues a paused process. It does nothing if the process has ended.
-func (s *Server) Resume() error {
-	if err := s.Cmd.Process.Signal(syscall.SIGCONT); !errors.Is(err, os.ErrProcessDone) {
-		return err
-	}
-	return nil
-}
-
 // Printed returns the output of the server.
 func (s *Server) Printed() string {
 	if s.Log == "" {

@@ -1,3 +1,5 @@
+//go:build unix
+
 // Command reserve reserves ports for a shell script.
 //
 //	reserve PID N
