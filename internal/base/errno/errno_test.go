@@ -93,10 +93,11 @@ func TestErrorsOfThisSystem(t *testing.T) {
 	defer client.Close()
 	server, err := listener.Accept()
 	require.NoError(t, err)
-	require.NoError(t, server.(*net.TCPConn).SetLinger(0)) // so that Close resets the connection
 	require.NoError(t, server.Close())
-	_, err = client.Read(make([]byte, 1))
-	assert.Equal(t, []string{"reset"}, meanings(err), err)
+	for err == nil { // the first write succeeds, and causes the reset
+		_, err = client.Write([]byte("byte"))
+	}
+	assert.True(t, IsConnectionReset(err) || IsBrokenPipe(err), err)
 
 	reader, writer, err := os.Pipe()
 	require.NoError(t, err)
