@@ -26,6 +26,9 @@ import (
 // etcd34 was saved from an etcd 3.4 with 30 keys.
 const etcd34 = "../storage/snapshot/testdata/etcd-3.4.db"
 
+// etcdOnS390x is a snapshot of an etcd 3.7 for a big-endian processor, with three keys.
+const etcdOnS390x = "../storage/snapshot/testdata/etcd-3.7-s390x.db"
+
 func newMembers(names ...string) (out []cluster.Member) {
 	for _, n := range names {
 		urls := []string{"http://" + n + ":2380"}
@@ -179,6 +182,8 @@ func TestRestoreRefuses(t *testing.T) {
 	page := bytes.Clone(good)
 	page[4*4096+8] = 0x77
 	long := append(bytes.Clone(good[:len(good)-32]), make([]byte, 4096)...)
+	bigEndian, err := os.ReadFile(etcdOnS390x)
+	require.NoError(t, err)
 	for name, tc := range map[string]struct {
 		data   []byte
 		change func(*vfstest.Memory, *Dir, *Restoration)
@@ -195,6 +200,7 @@ func TestRestoreRefuses(t *testing.T) {
 		"cut in half": {good[:3*4096], nil, "it has 12288 bytes, less than the 6 pages"},
 		"gzip":        {append([]byte("\x1f\x8b\x08"), good...), nil, "/backup.db: not a database file but a gzip file: unpack it first"},
 		"text":        {bytes.Repeat([]byte("text"), 1000), nil, "not a database file"},
+		"big-endian":  {bigEndian, nil, "a big-endian machine, such as s390x, wrote it"},
 		"empty":       {nil, nil, "it has 0 bytes"},
 		"damaged page": {page, func(_ *vfstest.Memory, _ *Dir, r *Restoration) {
 			r.SkipSum = true

@@ -207,6 +207,11 @@ func TestTakeOverRefuses(t *testing.T) {
 		"no log": {func(t *testing.T, fs *vfstest.Memory) {
 			require.NoError(t, fs.RemoveAll("/data/member/wal"))
 		}, "there is no log"},
+		"a big-endian machine": {func(t *testing.T, fs *vfstest.Memory) {
+			b, err := os.ReadFile(etcdOnS390x)
+			require.NoError(t, err)
+			require.NoError(t, vfs.WriteFile(fs, "/data/member/snap/db", b))
+		}, "a big-endian machine, such as s390x, wrote it"},
 		"no raft snapshot": {func(t *testing.T, fs *vfstest.Memory) {
 			require.NoError(t, fs.Remove("/data/member/snap/0000000000000002-0000000000000037.snap"))
 		}, "It has the members and the v2 keys"},

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 )
 
@@ -30,6 +31,12 @@ func (f *File) foreign(reason string) error {
 	if bytes.HasPrefix(head, []byte("SQLite format 3\x00")) {
 		return fmt.Errorf("%w of etcd but one of SQLite, as k3s has without etcd: "+
 			"cairn cannot read it", ErrNotDatabase)
+	}
+	// bbolt writes its numbers in the byte order of the machine.
+	if binary.BigEndian.Uint32(head[pageHeaderSize:]) == metaMagic {
+		return fmt.Errorf("%w that cairn can read: a big-endian machine, such as s390x, wrote it. "+
+			"Start etcd on it there, and copy the keys with \"cairn dump\" and \"cairn load\"",
+			ErrNotDatabase)
 	}
 	if n == len(head) && string(head[257:262]) == "ustar" {
 		return fmt.Errorf("%w but a tar archive: unpack it first", ErrNotDatabase)
