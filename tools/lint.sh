@@ -9,6 +9,7 @@
 #   go           golangci-lint. New files of every module get all checks of .golangci.yml. Old files
 #                get vet in the modules of $vetted, and staticcheck in the main one
 #   standalone   go vet and staticcheck themselves, whose versions differ from golangci-lint's
+#   systems      go vet for the other systems of the packages, and for the client on 32-bit arm
 #
 # A file is new if the commit $base did not have it, under this name or another one.
 set -euo pipefail
@@ -115,21 +116,32 @@ lint_standalone() {
 	go tool -modfile=tools/go.mod staticcheck -tags $tags,sabotage ./...
 }
 
-# go_runs prints "MODULE TAGS PACKAGE..." for each run of golangci-lint. Files for another system
-# need a run with its GOOS.
+lint_systems() {
+	local system
+	for system in windows/amd64 darwin/arm64 linux/arm64; do
+		GOOS=${system%/*} GOARCH=${system#*/} go vet -tags $tags ./...
+	done
+	GOOS=linux GOARCH=arm go vet ./client/...
+}
+
+# go_runs prints "MODULE SYSTEM TAGS PACKAGE..." for each run of golangci-lint.
 go_runs() {
-	local file module with
+	local file module system with own
+	own=$(go env GOOS)
 	{
-		for module in "${vetted[@]}"; do echo "$module $tags ./$module/..."; done
+		for module in "${vetted[@]}"; do echo "$module $own $tags ./$module/..."; done
 		{ new '\.go$' && git grep -l '^//go:build sabotage' || true; } | sed '\,/testdata/,d' | while read -r file; do
 			module=$(dirname "$file")
 			until [ -f "$module/go.mod" ]; do module=$(dirname "$module"); done
 			with=$tags
 			if grep -qE '^//go:build .*!(e2e|long)' "$file"; then with=none; fi
 			if grep -q '^//go:build sabotage' "$file"; then with=long,sabotage; fi
-			echo "$module $with ./$(dirname "$file")"
+			if grep -q '^//go:build .*wine' "$file"; then with=$with,wine; fi
+			system=$own
+			if [[ $file =~ _windows(_test)?\.go$ ]]; then system=windows; fi
+			echo "$module $system $with ./$(dirname "$file")"
 		done
-	} | awk '!seen[$0]++ { all[$1 " " $2] = all[$1 " " $2] " " $3 }
+	} | awk '!seen[$0]++ { run = $1 " " $2 " " $3; all[run] = all[run] " " $4 }
 		END { for (run in all) print run all[run] }' | LC_ALL=C sort
 }
 
@@ -158,12 +170,12 @@ lint_go() {
 	# Findings in the cache have paths, so each working tree needs its own.
 	GOLANGCI_LINT_CACHE=$cache/golangci-cache-$(cksum <<<"$root" | cut -d " " -f 1)
 	export GOLANGCI_LINT_CACHE
-	local module with packages old failed=0
+	local module system with packages old failed=0
 	go_runs >"$work/runs"
 	# A workspace also loads an unused, old genproto. Its packages clash with those of the new ones.
 	mkdir "$work/empty"
 	echo "module google.golang.org/genproto" >"$work/empty/go.mod"
-	while read -r module with packages; do
+	while read -r module system with packages; do
 		old='[(]govet[)]$'
 		if [ "$module" = . ]; then
 			old='[(](govet|unused)[)]$|: S[AT]?[0-9]+: '
@@ -181,11 +193,11 @@ lint_go() {
 				go work edit -use "$root" -replace "google.golang.org/genproto=$work/empty"
 		fi
 		# shellcheck disable=SC2086 # a list of words
-		GOGC=${GOGC:-300} GOFLAGS="$(go env GOFLAGS) -tags=$with" golangci-lint run \
+		GOOS=$system GOGC=${GOGC:-300} GOFLAGS="$(go env GOFLAGS) -tags=$with" golangci-lint run \
 			--issues-exit-code 0 --path-mode abs --show-stats=false --output.text.path stdout \
 			--output.text.print-issued-lines=false --color never $packages |
 			counted "$old" || failed=1
-		echo "lint: module $module is done after $SECONDS s"
+		echo "lint: module $module for $system is done after $SECONDS s"
 	done <"$work/runs"
 	return $failed
 }
@@ -193,7 +205,7 @@ lint_go() {
 [ $# != 0 ] || set -- format style shell workflows web go
 list_new >"$work/new"
 for part; do
-	declare -F "lint_$part" >/dev/null || { sed -n '2,13p' tools/lint.sh >&2 && exit 2; }
+	declare -F "lint_$part" >/dev/null || { sed -n '2,14p' tools/lint.sh >&2 && exit 2; }
 	SECONDS=0
 	("lint_$part")
 	echo "lint: $part passed in $SECONDS s"

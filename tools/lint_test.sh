@@ -57,8 +57,13 @@ echo 'export const a: string = 1;' >console/src/moved.ts
 fails web 'moved.ts.*TS2322'
 (printf '//go:build e2e\n\n' && unchecked Tagged) >new_test.go
 unchecked New >other/new.go
+unchecked OfWindows >new_windows.go
 echo 'func Wrong(a int) bool { a = a; return a == a }' >>moved.go
-fails go 'new_test.go.*errcheck' 'other/new.go.*errcheck' 'moved.go.*govet' 'moved.go.*SA4000'
+fails go 'new_test.go.*errcheck' 'other/new.go.*errcheck' 'moved.go.*govet' 'moved.go.*SA4000' \
+	'new_windows.go.*errcheck'
+printf 'package p\n\nimport "syscall"\n\nvar _ = syscall.SIGSTOP\n' >signal.go
+fails systems 'signal.go.*SIGSTOP'
+rm signal.go
 echo 'var _ = undefined' >>moved.go
 fails go typecheck
 echo ok

@@ -1,6 +1,7 @@
 # Each change gets .ci/run. Each night, ".ci/run release" and ".ci/run nightly" get a machine each.
 # A hosted job ends after six hours, so the nightly steps stop before that, and go on the next night.
 # ".ci/run bench" needs a quiet machine, which a shared one is not.
+# The job "platform" runs the package for Windows, macOS or arm64 on such a machine.
 name: ci
 
 on:
@@ -76,3 +77,50 @@ jobs:
           path: |
             bin/ci
             **/testdata/fuzz
+
+  platform:
+    name: ${{ matrix.platform }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          # Most unit tests need file modes, links or Unix sockets, which Windows has in other forms.
+          - platform: windows/amd64
+            machine: windows-2025
+            packages: ./internal/base/errno ./internal/base/words ./internal/base/terminal
+          - platform: darwin/arm64
+            machine: macos-15
+            packages: ./...
+          - platform: linux/arm64
+            machine: ubuntu-24.04-arm
+            packages: ./...
+    runs-on: ${{ matrix.machine }}
+    timeout-minutes: 60
+    env:
+      CGO_ENABLED: 0
+      PLATFORM: ${{ matrix.platform }}
+      PACKAGES: ${{ matrix.packages }}
+    steps:
+      - run: git config --global core.autocrlf false # tests compare the bytes of files
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: go vet -tags e2e,long ./...
+      - name: Run the unit tests
+        run: |
+          read -ra packages <<<"$PACKAGES"
+          go test "${packages[@]}"
+      - name: Run the program of the package
+        run: |
+          go run ./deploy/dist -platforms "$PLATFORM"
+          if [ "$RUNNER_OS" = Windows ]; then
+            unzip -q dist/*-windows-*.zip -d "$RUNNER_TEMP"
+            CAIRN_BIN=$(cygpath -w "$(cygpath "$RUNNER_TEMP")"/cairn-*/cairn.exe)
+          else
+            tar -xzf dist/*.tar.gz -C "$RUNNER_TEMP"
+            CAIRN_BIN=$(echo "$RUNNER_TEMP"/cairn-*/cairn)
+          fi
+          CAIRN_BIN=$CAIRN_BIN go test -tags e2e -v ./test/e2e/platforms
