@@ -84,8 +84,9 @@ func killTree(t *testing.T, shell *process.Server) {
 		children[parent] = append(children[parent], int(entry.ProcessID))
 		err = windows.Process32Next(list, &entry)
 	}
-	for left := children[shell.Pid()]; len(left) > 0; left = append(left[1:], children[left[0]]...) {
+	for left := children[shell.Pid()]; len(left) > 0; {
 		child, err := os.FindProcess(left[0])
+		left = append(left[1:], children[left[0]]...)
 		if err == nil && child.Kill() == nil { // it may have ended in the meantime
 			_, _ = child.Wait()
 		}
