@@ -51,7 +51,6 @@ type controlPlane struct {
 	resources int
 	clients   [apiServers][]*clientv3.Client // by resource
 	revisions sync.Map                       // by key, as in the watch cache
-	newest    atomic.Int64                   // revision
 	values    atomic.Int64                   // seeds the next value
 }
 
@@ -81,7 +80,7 @@ func kubernetesLoad(nodes int) pacedLoad {
 			}
 		}
 		k.runControllers(ctx)
-		k.runUpkeep()
+		k.runLists()
 		return nil
 	}
 }
@@ -147,7 +146,6 @@ func (k *controlPlane) write(ctx context.Context, server int, o kubeObject, op c
 		if err != nil {
 			return err
 		}
-		k.newest.Store(r.Header.Revision)
 		if r.Succeeded {
 			k.revisions.Store(key, r.Header.Revision)
 		} else if found := r.Responses[0].GetResponseRange().Kvs; len(found) > 0 {
@@ -258,13 +256,10 @@ func (k *controlPlane) runControllers(ctx context.Context) {
 	})
 }
 
-// runUpkeep gives each measurement one compaction, and lists of pods from the store.
-func (k *controlPlane) runUpkeep() {
-	length, filled := k.loop.subject.plan.Paced, k.newest.Load()
-	k.loop.after(length/3, func(ctx context.Context) error {
-		_, err := k.client(0, kubeLeases).Compact(ctx, filled)
-		return err
-	})
+// runLists gives each measurement lists of pods from the store. The model has no compaction: one in
+// each measurement would be up to 30 times as many as an API server makes.
+func (k *controlPlane) runLists() {
+	length := k.loop.subject.plan.Paced
 	for at := min(length, podListEvery) / 2; at < length; at += podListEvery {
 		k.loop.after(at, func(ctx context.Context) error {
 			return k.listPods(ctx, int(at/podListEvery))
