@@ -45,8 +45,10 @@ func (l line) Verdict() string {
 		text = fmt.Sprintf("%.0f", gain)
 	case gain >= 1:
 		text = fmt.Sprintf("%.1f", gain)
-	default:
+	case gain >= 0.01:
 		text = fmt.Sprintf("%.2f", gain)
+	default: // 0.00 would look like a missing figure
+		text = fmt.Sprintf("%.1g", gain)
 	}
 
 	switch {
