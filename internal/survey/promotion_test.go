@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 func TestAPastRehearsalDoesNotCountAsALookAtTheArchive(t *testing.T) {
@@ -13,4 +15,17 @@ func TestAPastRehearsalDoesNotCountAsALookAtTheArchive(t *testing.T) {
 		{Name: "b", Voter: true, Archive: reading},
 	})
 	require.ErrorContains(t, err, "b cannot tell yet")
+}
+
+func TestTheAdviceAfterAPromotionJoinsItsCommandsForTheShell(t *testing.T) {
+	defer func(old words.Shell) { words.LocalShell = old }(words.LocalShell)
+	a := &Archive{URL: "s3://b", KeyFile: "k", Promotion: &Promotion{Rivals: []string{"1", "2"}}}
+	for shell, then := range map[words.Shell]string{
+		words.POSIX:   " && ",
+		words.Windows: ", and then: ",
+	} {
+		words.LocalShell = shell
+		require.Contains(t, a.PromotionAdvice(), "cairn archive retire s3://b/1 "+
+			"--archive-key-file k"+then+"cairn archive retire s3://b/2 --archive-key-file k")
+	}
 }

@@ -61,3 +61,15 @@ func TestWindowsChangesTheAdviceOfANewClusterButNotItsFiles(t *testing.T) {
 	require.Contains(t, filesHere(t)[filepath.Join("d", clusterdir.AdminSettings)],
 		"export ETCDCTL_ENDPOINTS=https://a.example:2379,https://b.example:2379\n")
 }
+
+func TestWindowsChangesTheEndpointsOfTheSettingsInTheSyntaxOfSh(t *testing.T) {
+	defer func(old words.Shell) { words.LocalShell = old }(words.LocalShell)
+	words.LocalShell = words.Windows
+	s := newClusterOnWindows(t)
+	require.NoError(t, s.dir.RemoveEndpoints(
+		[]string{"https://a.example:2379", "https://b.example:2379"},
+		[]string{"https://[fe80::1%25eth0]:2379"}))
+	text, err := os.ReadFile(s.dir.Path(clusterdir.AdminSettings))
+	require.NoError(t, err)
+	require.Contains(t, string(text), "export ETCDCTL_ENDPOINTS='https://[fe80::1%25eth0]:2379'\n")
+}

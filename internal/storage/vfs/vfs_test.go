@@ -243,3 +243,13 @@ func TestEveryOperationCanFail(t *testing.T) {
 		require.ErrorIs(t, run(fs), broken, op.String())
 	}
 }
+
+// Callers must not take a lack of files or memory for a fault of the disk.
+func TestALackOfFilesOrMemoryIsExhaustion(t *testing.T) {
+	for number, want := range map[syscall.Errno]bool{
+		syscall.EMFILE: true, syscall.ENFILE: true, syscall.ENOMEM: true,
+		syscall.EIO: false, syscall.ENOSPC: false,
+	} {
+		require.Equal(t, want, vfs.IsExhausted(&os.PathError{Err: number}), number)
+	}
+}
