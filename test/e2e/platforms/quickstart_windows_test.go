@@ -9,10 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"unsafe"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/windows"
 
 	"github.com/cairn-kv/cairn/test/manual"
 	"github.com/cairn-kv/cairn/test/process"
@@ -67,31 +65,6 @@ func (c console) run(commands string) string {
 	shell := c.start(commands)
 	shell.AwaitSuccess(c.t)
 	return shell.Printed()
-}
-
-// killTree ends a shell with all that it has started. Windows does not end the children itself.
-func killTree(t *testing.T, shell *process.Server) {
-	if !shell.Running() {
-		return
-	}
-	list, err := windows.CreateToolhelp32Snapshot(windows.TH32CS_SNAPPROCESS, 0)
-	require.NoError(t, err)
-	defer func() { _ = windows.CloseHandle(list) }()
-	children := map[int][]int{}
-	entry := windows.ProcessEntry32{Size: uint32(unsafe.Sizeof(windows.ProcessEntry32{}))}
-	for err = windows.Process32First(list, &entry); err == nil; {
-		parent := int(entry.ParentProcessID)
-		children[parent] = append(children[parent], int(entry.ProcessID))
-		err = windows.Process32Next(list, &entry)
-	}
-	for left := children[shell.Pid()]; len(left) > 0; {
-		child, err := os.FindProcess(left[0])
-		left = append(left[1:], children[left[0]]...)
-		if err == nil && child.Kill() == nil { // it may have ended in the meantime
-			_, _ = child.Wait()
-		}
-	}
-	shell.Kill()
 }
 
 func newConsole(t *testing.T) console {
@@ -161,4 +134,16 @@ func TestTheZipGivesTheNamesOfEtcd(t *testing.T) {
 	require.Contains(t, c.run("etcd --version\n"), "etcd Version: ")
 	require.Contains(t, c.run("etcdctl.EXE version\n"), "etcdctl version: ")
 	require.Contains(t, c.run("ETCDUTL version\n"), "etcdutl version: ")
+}
+
+func TestTheScriptOfTheZipReportsAFailedCopy(t *testing.T) {
+	const name = "make-etcd-names.cmd"
+	script, err := os.ReadFile(filepath.Join(filepath.Dir(process.Binary), name))
+	require.NoError(t, err)
+	c := newConsole(t) // its folder has no cairn.exe to copy
+	require.NoError(t, os.WriteFile(filepath.Join(c.dir, name), script, 0o600))
+	printed := c.run("call .\\" + name + "\necho status %errorlevel%\nexit /b 0\n")
+	require.Contains(t, printed, "Could not write etcd.exe")
+	require.NotContains(t, printed, "Made ")
+	require.Contains(t, printed, "status 1")
 }
