@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestRunsThatBeginTogetherKeepTheirFiles(t *testing.T) {
@@ -28,4 +29,23 @@ func TestRunsThatBeginTogetherKeepTheirFiles(t *testing.T) {
 		})
 	}
 	runs.Wait()
+}
+
+// test/e2e/platforms also runs this test under Wine 8, which cannot remove a t.TempDir.
+func TestAFileHasOneHolder(t *testing.T) {
+	f, err := os.CreateTemp("", "part")
+	require.NoError(t, err)
+	defer os.Remove(f.Name())
+	require.NoError(t, f.Close())
+
+	release, ok := hold(f.Name(), true)
+	require.True(t, ok)
+	releaseSecond, ok := hold(f.Name(), false)
+	releaseSecond()
+	release()
+	require.False(t, ok, "a second run took the file")
+
+	release, ok = hold(f.Name(), false)
+	release()
+	require.True(t, ok, "the file is abandoned")
 }

@@ -35,8 +35,8 @@ func TestASaveRemovesOnlyAbandonedFiles(t *testing.T) {
 			"snapshot", "save", path).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		require.FileExists(t, path)
-		require.FileExists(t, first.Name())
 		require.NoFileExists(t, abandoned)
+		require.NoError(t, os.Rename(first.Name(), path), "the first save can go on")
 		return 0, checked
 	}
 	_, err = snapshot.Save(testtime.Context(t), c, path, saveAgain)

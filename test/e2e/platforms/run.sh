@@ -31,6 +31,7 @@ under_wine() {
 
 	$wine "$work/errno.test.exe" -test.v
 	$wine "$work/objects.test.exe" -test.v -test.run Drive
+	$wine "$work/snapshot.test.exe" -test.v -test.run OneHolder
 	script -qec "$wine $work/terminal.test.exe -test.v" /dev/null </dev/null # it needs a console
 	cd test/e2e/platforms
 	CAIRN_BIN="Z:$(echo "$work"/cairn-*-windows-amd64/cairn.exe)" \
@@ -55,7 +56,8 @@ unzip -q "$work"/dist/cairn-*-windows-amd64.zip -d "$work"
 for archive in "$work"/dist/cairn-*-linux-*.tar.gz; do tar -xzf "$archive" -C "$work"; done
 
 GOOS=windows go test -c -o "$work/" -tags e2e,wine -ldflags '-w -checklinkname=0' \
-	./internal/base/{errno,terminal} ./internal/storage/objects ./test/e2e/platforms
+	./internal/base/{errno,terminal} ./internal/storage/objects ./client/snapshot \
+	./test/e2e/platforms
 unshare --net --mount-proc --pid --kill-child bash test/e2e/platforms/run.sh --in-namespaces \
 	"$work" "$@"
 
