@@ -79,7 +79,7 @@ func TestOtherErrorsHaveNoMeaning(t *testing.T) {
 func TestErrorsOfThisSystem(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	defer listener.Close()
+	defer func() { _ = listener.Close() }()
 	address := listener.Addr().String()
 
 	_, err = net.Listen("tcp", address)
@@ -90,7 +90,7 @@ func TestErrorsOfThisSystem(t *testing.T) {
 
 	client, err := net.Dial("tcp", address)
 	require.NoError(t, err)
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	server, err := listener.Accept()
 	require.NoError(t, err)
 	require.NoError(t, server.Close())
@@ -101,7 +101,7 @@ func TestErrorsOfThisSystem(t *testing.T) {
 
 	reader, writer, err := os.Pipe()
 	require.NoError(t, err)
-	defer writer.Close()
+	defer func() { _ = writer.Close() }()
 	require.NoError(t, reader.Close())
 	_, err = writer.WriteString("line")
 	assert.Equal(t, []string{"broken pipe"}, meanings(err), err)

@@ -17,14 +17,14 @@ import (
 func TestReserved(t *testing.T) {
 	target, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	defer target.Close()
+	defer func() { _ = target.Close() }()
 	go func() {
 		for {
 			c, err := target.Accept()
 			if err != nil {
 				return
 			}
-			defer c.Close()
+			defer func() { _ = c.Close() }()
 		}
 	}()
 	addr, err := Addr()

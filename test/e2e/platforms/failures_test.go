@@ -83,7 +83,7 @@ func TestATakenPortIsExplained(t *testing.T) {
 	m := process.NewMember(t, "default")
 	other, err := net.Listen("tcp", m.Client)
 	require.NoError(t, err)
-	defer other.Close()
+	defer func() { _ = other.Close() }()
 	m.Launch()
 	m.AwaitExit(t)
 	require.Contains(t, m.Printed(), "Another process has the port")
