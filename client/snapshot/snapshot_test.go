@@ -35,7 +35,7 @@ func TestRunsThatBeginTogetherKeepTheirFiles(t *testing.T) {
 func TestAFileHasOneHolder(t *testing.T) {
 	f, err := os.CreateTemp("", "part")
 	require.NoError(t, err)
-	defer os.Remove(f.Name())
+	defer func() { _ = os.Remove(f.Name()) }()
 	require.NoError(t, f.Close())
 
 	release, ok := hold(f.Name(), true)
