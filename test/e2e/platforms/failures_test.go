@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -30,8 +31,16 @@ var smallDisk = flag.String("small-disk", "", "an empty file system of 128 MiB, 
 // startLoad starts four clients whose calls are checked at the end.
 func startLoad(t *testing.T, g *process.Group) (load *workload.Load, clients []string) {
 	load, clients = workload.Start(t, workload.Config{Think: 1}), []string{"A", "B", "C", "D"}
+	// Wine 8 sometimes keeps a socket of a killed process open. For a client, that looks like a
+	// machine that has failed, and only its pings end such a connection.
+	withPings := func(c *clientv3.Config) {
+		c.DialKeepAliveTime, c.DialKeepAliveTimeout = 10*time.Second, 10*time.Second
+		for _, m := range g.Members[1:] {
+			c.Endpoints = append(c.Endpoints, m.URL())
+		}
+	}
 	for _, name := range clients {
-		load.Add(name, workload.Etcd(g.Connect()))
+		load.Add(name, workload.Etcd(g.Members[0].Connect(withPings)))
 	}
 	return load, clients
 }
