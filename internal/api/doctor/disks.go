@@ -95,8 +95,8 @@ func (j *judge) sync(r *survey.Report) {
 		j.add(Finding{
 			Member: r.Member,
 			Code:   "slower-disk",
-			What:   "its latest writes were all slower than those of a quorum",
-			Advice: "its own clients wait longer. Take other load off this disk",
+			What:   "its disk was slower than the disks of a quorum in all recent writes",
+			Advice: "take other load off this disk: the clients of this member wait longer",
 		})
 	case r.Sync.P99 > syncUneasy:
 		j.add(Finding{

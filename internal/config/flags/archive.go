@@ -16,15 +16,17 @@ func (t *table) archive(c *config.ArchiveConfig) {
 		"Copy each write to s3://BUCKET/PREFIX, or to a directory that all members share, so that "+
 			"cairn restore can restore any second. S3 takes the usual AWS_ variables.")
 	t.add("archive-key-file", text(&c.KeyFile),
-		"File of cairn archive key that encrypts the archive, or none. Required with --archive.")
+		"File with the key that encrypts the archive; 'cairn archive key' makes one. The "+
+			"value none turns encryption off. Required with --archive.")
 	t.add("archive-keep", days(&c.Keep), "How far back a restore can go, such as 30d or 12h.")
 	t.add("archive-every", duration(&c.Every), "Time between two uploads, at most 30s.")
 }
 
 func (t *table) localHistory(c *config.Config) {
 	t.add("history-keep", days(&c.HistoryKeep),
-		"Keep changed and deleted values on this member's disk for so long, such as 24h, so that "+
-			"cairn undo works after a compaction. At most 7d. 0 keeps no more.")
+		"How long this member keeps changed and deleted values on its disk, such as 24h, "+
+			"so that cairn undo works after a compaction. At most 7d. With 0, the member saves "+
+			"no new changes.")
 }
 
 // days is a duration that may also be a number of days.

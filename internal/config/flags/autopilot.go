@@ -27,16 +27,26 @@ func moment(p *time.Time) value {
 func (t *table) autopilot(c *config.AutopilotConfig) {
 	t.group = "Autopilot"
 	t.add("autopilot", boolean(&c.Enabled),
-		"Without data, bootstrap the cluster, join it, or wait as a spare. "+
-			"As leader, let others join.")
+		"Let the members manage the membership. A member without data bootstraps the "+
+			"cluster, joins it, or waits as a spare. The leader adds the members that ask to "+
+			"join.")
 	t.add("found-until", moment(&c.FoundUntil),
 		"With --autopilot, bootstrap no cluster after this time, such as 2030-12-17T09:41:00Z.")
 	t.add("cluster-size", number(&c.ClusterSize),
-		"Join while there are fewer voters. 0 means the number of names in --initial-cluster.")
-	t.add("join", optionalURLs(&c.Join), "More peer URLs to ask for the cluster.")
+		"Number of voting members that autopilot aims for. A member without data joins "+
+			"only while the cluster has fewer voters, and otherwise waits as a spare. 0 means "+
+			"the number of names in --initial-cluster.")
+	t.add("join", optionalURLs(&c.Join),
+		"Peer URLs at which autopilot looks for a running cluster, in addition to those in "+
+			"--initial-cluster.")
 	t.add("replace-after", duration(&c.ReplaceAfter),
-		"How long a voter may be silent before this spare replaces it. At least 10s.")
-	t.add("zone", text(&c.Zone), "Site of this member. A spare gives no zone a new majority.")
+		"For a spare: how long a voter must be unreachable before the spare replaces it. "+
+			"At least 10s.")
+	t.add("zone", text(&c.Zone),
+		"Name of the site of this member, such as a data center. A spare does not join if "+
+			"that would give its zone a majority of the voters that the zone did not have "+
+			"before.")
 	t.add("leader-priority", number(&c.LeaderPriority),
-		"The healthy voter with the highest number leads. Also works without --autopilot.")
+		"Priority of this member for the leadership. The healthy voter with the highest "+
+			"priority becomes the leader. Also works without --autopilot.")
 }

@@ -86,9 +86,10 @@ func (t *table) cluster(c *config.Config) {
 		"Recover after most members are lost: remove all other members and keep all data. "+
 			"Use it for one start only.")
 	t.add("take-over", text(&c.TakeOver),
-		"Only if there are two versions of the data after a take-over: an etcd has run on its data, "+
-			"or the directory member/ was replaced. keep: go on with the data that this member has "+
-			"served. again: use those of the etcd, or those in the new member/.")
+		"Set it for one start, and only if a member refuses to start and asks for it. The "+
+			"member has then found two versions of its data: its own, and other data of etcd "+
+			"in the directory member/. keep: go on with the data that cairn has served. again: "+
+			"take over the data in member/ instead.")
 	t.add("strict-reconfig-check", boolean(&c.StrictReconfigCheck),
 		"Refuse to add or remove a member if that could cost the cluster its majority.")
 	t.add("redirect-clients", boolean(&c.RedirectClients),
@@ -105,9 +106,10 @@ func (t *table) cluster(c *config.Config) {
 	t.add("pre-vote", boolean(&c.PreVote),
 		"Before an election, ask the other members whether this member can win it.")
 	t.add("raft-read-timeout", duration(&c.RaftReadTimeout),
-		"Close a connection from another member if it brings nothing for this time.")
+		"Close a connection from another member if no data arrive on it for this time.")
 	t.add("raft-write-timeout", duration(&c.RaftWriteTimeout),
-		"Close a connection to another member if it takes nothing for this time.")
+		"Close a connection to another member if that member accepts no data for this "+
+			"time.")
 	t.add("snapshot-catchup-entries", count(&c.SnapshotCatchupEntries, 64),
 		"Number of log entries to keep in memory for members that are behind.").
 		formerly("experimental-snapshot-catchup-entries", "experimental-snapshot-catch-up-entries")
@@ -115,9 +117,10 @@ func (t *table) cluster(c *config.Config) {
 		"How often the leader checks that all members have applied the same writes.").
 		formerly("experimental-compact-hash-check-time")
 	t.add("corrupt-check-time", duration(&c.CorruptCheckTime),
-		"How often the leader reads and compares all present data of all members. "+
-			"Each member also verifies its files then, and so does a single one. "+
-			"With 0, the time follows the size of the database.").
+		"How often the leader compares the current data of all members. At the same "+
+			"interval, each member verifies its own files, also in a cluster of one member. "+
+			"With 0, cairn chooses the interval: the larger the database, the longer the "+
+			"interval.").
 		formerly("experimental-corrupt-check-time")
 	t.add("downgrade-check-time", duration(&c.DowngradeCheckTime),
 		"How often to check whether a downgrade has finished.").
@@ -303,11 +306,12 @@ func (t *table) logs(c *config.Config) {
 	t.add("metrics", text(&c.Metrics),
 		"Metrics to serve: basic, or extensive, which adds histograms of the duration of calls.")
 	t.add("metrics-prefixes", number(&c.MetricsPrefixes),
-		"Serve sizes and rates of so many of the largest prefixes as metrics, at most 500. "+
-			"Everybody who reaches /metrics then sees their names.")
+		"Number of key prefixes whose sizes and rates appear in the metrics, at most 500. "+
+			"The largest prefixes are chosen. Everybody who reaches /metrics then sees their "+
+			"names.")
 	t.add("inspect", boolean(&c.Inspect),
 		"Record rates, growth and events in memory, for `cairn top` and the web console. "+
-			"With false, nothing runs for them while nobody looks.")
+			"With false, the member records nothing, and both show only the current state.")
 	t.add("enable-pprof", boolean(&c.EnablePprof),
 		"Serve Go profiles under /debug/pprof.")
 	tracing := &c.Tracing
