@@ -33,9 +33,9 @@ func (t *table) autopilot(c *config.AutopilotConfig) {
 	t.add("found-until", moment(&c.FoundUntil),
 		"With --autopilot, bootstrap no cluster after this time, such as 2030-12-17T09:41:00Z.")
 	t.add("cluster-size", number(&c.ClusterSize),
-		"Number of voting members that autopilot aims for. A member without data joins "+
-			"only while the cluster has fewer voters, and otherwise waits as a spare. 0 means "+
-			"the number of names in --initial-cluster.")
+		"A member without data joins while the cluster has fewer voters than this number, or "+
+			"fewer than the size that the cluster has stored. Otherwise it waits as a spare. "+
+			"0 means the number of names in --initial-cluster.")
 	t.add("join", optionalURLs(&c.Join),
 		"Peer URLs at which autopilot looks for a running cluster, in addition to those in "+
 			"--initial-cluster.")

@@ -86,10 +86,11 @@ func (t *table) cluster(c *config.Config) {
 		"Recover after most members are lost: remove all other members and keep all data. "+
 			"Use it for one start only.")
 	t.add("take-over", text(&c.TakeOver),
-		"Set it for one start, and only if a member refuses to start and asks for it. The "+
-			"member has then found two versions of its data: its own, and other data of etcd "+
-			"in the directory member/. keep: go on with the data that cairn has served. again: "+
-			"take over the data in member/ instead.")
+		"Set it for one start, and only if a member refuses to start and asks for it. That "+
+			"happens after a take-over if an etcd has run on the data, if the directory member/ "+
+			"was replaced, or if cairn's own data are missing. keep: go on with the data that "+
+			"cairn has served. again: use the data in member/ instead, without the writes that "+
+			"only cairn's own data have.")
 	t.add("strict-reconfig-check", boolean(&c.StrictReconfigCheck),
 		"Refuse to add or remove a member if that could cost the cluster its majority.")
 	t.add("redirect-clients", boolean(&c.RedirectClients),
@@ -311,7 +312,7 @@ func (t *table) logs(c *config.Config) {
 			"names.")
 	t.add("inspect", boolean(&c.Inspect),
 		"Record rates, growth and events in memory, for `cairn top` and the web console. "+
-			"With false, the member records nothing, and both show only the current state.")
+			"With false, the member records none of these, so both lack them.")
 	t.add("enable-pprof", boolean(&c.EnablePprof),
 		"Serve Go profiles under /debug/pprof.")
 	tracing := &c.Tracing
