@@ -83,9 +83,10 @@
 # start only.
 #force-new-cluster: false
 
-# Only if there are two versions of the data after a take-over: an etcd has run on its data, or the
-# directory member/ was replaced. keep: go on with the data that this member has served. again: use
-# those of the etcd, or those in the new member/.
+# Set it for one start, and only if a member refuses to start and asks for it. That happens after a
+# take-over if an etcd has run on the data, if the directory member/ was replaced, or if cairn's own
+# data are missing. keep: go on with the data that cairn has served. again: use the data in member/
+# instead, without the writes that only cairn's own data have.
 #take-over: ""
 
 # Refuse to add or remove a member if that could cost the cluster its majority.
@@ -108,10 +109,10 @@
 # Before an election, ask the other members whether this member can win it.
 #pre-vote: true
 
-# Close a connection from another member if it brings nothing for this time.
+# Close a connection from another member if no data arrive on it for this time.
 #raft-read-timeout: 5000000000 # 5s
 
-# Close a connection to another member if it takes nothing for this time.
+# Close a connection to another member if that member accepts no data for this time.
 #raft-write-timeout: 5000000000 # 5s
 
 # Number of log entries to keep in memory for members that are behind.
@@ -120,8 +121,9 @@
 # How often the leader checks that all members have applied the same writes.
 #compact-hash-check-time: 60000000000 # 1m
 
-# How often the leader reads and compares all present data of all members. Each member also verifies
-# its files then, and so does a single one. With 0, the time follows the size of the database.
+# How often the leader compares the current data of all members. At the same interval, each member
+# verifies its own files, also in a cluster of one member. With 0, cairn chooses the interval: the
+# larger the database, the longer the interval.
 #corrupt-check-time: 0 # 0s
 
 # How often to check whether a downgrade has finished.
@@ -135,25 +137,31 @@
 # Autopilot
 # ---------
 
-# Without data, bootstrap the cluster, join it, or wait as a spare. As leader, let others join.
+# Let the members manage the membership. A member without data bootstraps the cluster, joins it, or
+# waits as a spare. The leader adds the members that ask to join.
 #autopilot: false
 
 # With --autopilot, bootstrap no cluster after this time, such as 2030-12-17T09:41:00Z.
 #found-until: ""
 
-# Join while there are fewer voters. 0 means the number of names in --initial-cluster.
+# A member without data joins while the cluster has fewer voters than this number, or fewer than the
+# size that the cluster has stored. Otherwise it waits as a spare. 0 means the number of names in
+# --initial-cluster.
 #cluster-size: 0
 
-# More peer URLs to ask for the cluster.
+# Peer URLs at which autopilot looks for a running cluster, in addition to those in
+# --initial-cluster.
 #join: ""
 
-# How long a voter may be silent before this spare replaces it. At least 10s.
+# For a spare: how long a voter must be unreachable before the spare replaces it. At least 10s.
 #replace-after: 600000000000 # 10m
 
-# Site of this member. A spare gives no zone a new majority.
+# Name of the site of this member, such as a data center. A spare does not join if that would give
+# its zone a majority of the voters that the zone did not have before.
 #zone: ""
 
-# The healthy voter with the highest number leads. Also works without --autopilot.
+# Priority of this member for the leadership. The healthy voter with the highest priority becomes
+# the leader. Also works without --autopilot.
 #leader-priority: 0
 
 
@@ -184,7 +192,8 @@
 # restore can restore any second. S3 takes the usual AWS_ variables.
 #archive: ""
 
-# File of cairn archive key that encrypts the archive, or none. Required with --archive.
+# File with the key that encrypts the archive; 'cairn archive key' makes one. The value none turns
+# encryption off. Required with --archive.
 #archive-key-file: ""
 
 # How far back a restore can go, such as 30d or 12h.
@@ -193,8 +202,8 @@
 # Time between two uploads, at most 30s.
 #archive-every: 1000000000 # 1s
 
-# Keep changed and deleted values on this member's disk for so long, such as 24h, so that cairn undo
-# works after a compaction. At most 7d. 0 keeps no more.
+# How long this member keeps changed and deleted values on its disk, such as 24h, so that cairn undo
+# works after a compaction. At most 7d. With 0, the member saves no new changes.
 #history-keep: 0s
 
 
@@ -386,12 +395,12 @@ peer-transport-security:
 # Metrics to serve: basic, or extensive, which adds histograms of the duration of calls.
 #metrics: basic
 
-# Serve sizes and rates of so many of the largest prefixes as metrics, at most 500. Everybody who
-# reaches /metrics then sees their names.
+# Number of key prefixes whose sizes and rates appear in the metrics, at most 500. The largest
+# prefixes are chosen. Everybody who reaches /metrics then sees their names.
 #metrics-prefixes: 0
 
-# Record rates, growth and events in memory, for `cairn top` and the web console. With false,
-# nothing runs for them while nobody looks.
+# Record rates, growth and events in memory, for `cairn top` and the web console. With false, the
+# member records none of these, so both lack them.
 #inspect: true
 
 # Serve Go profiles under /debug/pprof.
