@@ -30,6 +30,7 @@ var All = []Release{
 	{"0.6.0", "fdaa14e8"},
 	{"0.7.0", "ee61aafc"},
 	{"0.8.0", "485c9052"},
+	{"0.9.0", "f44c3703"},
 }
 
 // Commits are the commits of All.

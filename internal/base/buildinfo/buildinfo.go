@@ -13,7 +13,7 @@ const module = "github.com/cairn-kv/cairn"
 
 // Version is the number of this source. Between releases, it is the next number with "-dev".
 // "make release" changes it.
-const Version = "0.9.0"
+const Version = "0.10.0-dev"
 
 // Info names a version of cairn. Empty fields are unknown.
 type Info struct {
