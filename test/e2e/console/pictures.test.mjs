@@ -25,6 +25,7 @@ async function clients(member, m, signal) {
     await Promise.allSettled([
       ...some(3 * wave(17), "v3/kv/put", { key, value: base64("l".repeat(300)) }),
       ...some(8 * wave(29), "v3/kv/range", { key }),
+      put(`registry/pods/shop/job-${m}-${n}`, "p".repeat(150)), // a new key, so that the page Prefixes shows growth
       pause(500),
     ]);
   }
