@@ -32,8 +32,9 @@ A member reads its options from the command line, from environment variables, or
 - With a configuration file, all other flags and variables are ignored, except CAIRN_CLUSTER_SECRET, [CAIRN_ROOT_PASSWORD and CAIRN_ROOT_PASSWORD_FILE](auth.md#start-with-authentication-on).
 - The [sample file](cairn.yaml) has all keys with their defaults. A duration in the file is a string such
   as 10m or, as in the files of etcd, a number of nanoseconds. Check a file with ` + "`cairn config check FILE`" + `.
-- Keys match in any letter case. Of a repeated key, the last one counts. A string stays as it is written. A boolean can also be
-  yes, no, on or off. An unknown key is a warning at a start, and an error for the check.
+- In the file, the letter case of a key does not matter. If a key appears twice, the last value counts. A boolean can also be
+  yes, no, on or off. The value of a text option stays text, even if it looks like a number: the name 007 does not become 7.
+- If the file has an unknown key, a member starts with a warning, and ` + "`cairn config check`" + ` fails.
 - The exit code is 2 if the command line cannot be read, and 1 for any other error at the start.
 - Programs that embed a member set the same options as fields of ` + "`cairn.Config`" + `.
 `
