@@ -32,6 +32,16 @@ type Server struct {
 // Admit sets the function that sees each request first. If it returns false, the connection breaks.
 func (s *Server) Admit(f func(*http.Request) bool) { s.admit.Store(&f) }
 
+// SetKeyServices gives one address to each service that Amazon's SDK may ask for credentials.
+// Without these variables, the SDK asks Amazon, or the metadata service of the machine. Only the
+// role of a container has no default address.
+func SetKeyServices(t testing.TB, url string) {
+	for _, service := range []string{"STS", "SSO", "SSO_OIDC", "SIGNIN"} {
+		t.Setenv("AWS_ENDPOINT_URL_"+service, url)
+	}
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", url)
+}
+
 // Start starts a server, and replaces all AWS_* variables. If port is not 0, the server passes the
 // requests on to a real one at that port of 127.0.0.1.
 func Start(t testing.TB, port int) *Server {
@@ -63,5 +73,11 @@ func Start(t testing.TB, port int) *Server {
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	unexpected := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("a request for credentials has no mock: %s %s", r.Method, r.URL.Path)
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	t.Cleanup(unexpected.Close)
+	SetKeyServices(t, unexpected.URL)
 	return s
 }

@@ -104,6 +104,7 @@ func TestCredentialsOfARole(t *testing.T) {
 		return strings.Contains(r.Header.Get("Authorization"), "Credential=of-the-role/")
 	})
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "")
 	_, _, err := Open(fakes3.URL)
 	require.ErrorContains(t, err, "no credentials")
 	role := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
 const (
@@ -23,21 +23,15 @@ const (
 	maxProcessComplaint = 500
 )
 
-// processKeys is the result of a credential_process.
-type processKeys struct {
-	value   credentials.Value
-	renewal time.Time // zero for keys without an expiration, which last
-}
+// keyCommand is a credential_process. The provider of the SDK needs a shell, which a container may
+// lack, and its errors quote the output, with the secret key.
+type keyCommand string
 
-func (k processKeys) areFresh() bool {
-	return k.value.AccessKeyID != "" && (k.renewal.IsZero() || time.Now().Before(k.renewal))
-}
-
-// runCredentialProcess uses no shell, as Amazon's command line: a container may have none.
-func runCredentialProcess(command string) (processKeys, error) {
-	words, err := splitCommand(command, runtime.GOOS != "windows")
+// Retrieve uses no shell, as Amazon's command line.
+func (c keyCommand) Retrieve(context.Context) (aws.Credentials, error) {
+	words, err := splitCommand(string(c), runtime.GOOS != "windows")
 	if err != nil {
-		return processKeys{}, fmt.Errorf("credential_process %w", err)
+		return aws.Credentials{}, fmt.Errorf("credential_process %w", err)
 	}
 	if _, err := exec.LookPath(words[0]); err != nil && len(words) == 1 {
 		// Amazon's SDK for Go also accepts quotes around the whole command.
@@ -55,7 +49,7 @@ func runCredentialProcess(command string) (processKeys, error) {
 	cmd.WaitDelay = time.Second // an agent that the command has started may keep the pipes open
 	err = cmd.Run()
 	if ctx.Err() != nil {
-		return processKeys{}, fmt.Errorf("credential_process has not ended within %v: it must "+
+		return aws.Credentials{}, fmt.Errorf("credential_process has not ended within %v: it must "+
 			"not wait for input", processTimeout)
 	}
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
@@ -63,13 +57,13 @@ func runCredentialProcess(command string) (processKeys, error) {
 		if text := strings.TrimSpace(string(complaint.bytes)); text != "" {
 			err = fmt.Errorf("%w: %q", err, text)
 		}
-		return processKeys{}, fmt.Errorf("credential_process has failed: %w", err)
+		return aws.Credentials{}, fmt.Errorf("credential_process has failed: %w", err)
 	}
 	return parseProcessOutput(output.bytes, time.Now())
 }
 
 // parseProcessOutput never quotes the output in an error, because it has the secret key.
-func parseProcessOutput(output []byte, now time.Time) (keys processKeys, _ error) {
+func parseProcessOutput(output []byte, now time.Time) (keys aws.Credentials, _ error) {
 	var printed struct {
 		Version         int
 		AccessKeyID     string
@@ -91,11 +85,11 @@ func parseProcessOutput(output []byte, now time.Time) (keys processKeys, _ error
 		if err != nil {
 			return keys, err
 		}
-		// The library renews the keys of a role at the same share of their time.
-		keys.renewal = now.Add(expiration.Sub(now) / 5 * 4)
+		// The keys must still be valid when a slow request arrives.
+		keys.CanExpire, keys.Expires = true, now.Add(expiration.Sub(now)/5*4)
 	}
-	keys.value = credentials.Value{AccessKeyID: printed.AccessKeyID,
-		SecretAccessKey: printed.SecretAccessKey, SessionToken: printed.SessionToken}
+	keys.AccessKeyID, keys.SecretAccessKey = printed.AccessKeyID, printed.SecretAccessKey
+	keys.SessionToken = printed.SessionToken
 	return keys, nil
 }
 
@@ -115,10 +109,13 @@ func parseExpiration(text string) (time.Time, error) {
 func splitCommand(command string, hasEscapes bool) (words []string, _ error) {
 	var word strings.Builder
 	var quote rune
-	var isInWord, isEscaped bool
-letters:
+	var isInWord, isEscaped, isInComment bool
 	for _, r := range command + " " {
 		switch {
+		case isInComment:
+			isInComment = r != '\n'
+		case isEscaped && r == '\n': // a shell joins such lines
+			isInWord, isEscaped = word.Len() > 0, false
 		case isEscaped:
 			if quote == '"' && r != '"' && r != '\\' {
 				word.WriteByte('\\') // between quotes, it escapes only these two
@@ -140,7 +137,7 @@ letters:
 			word.Reset()
 			isInWord = false
 		case !isInWord && (r == '#' || r == ';'):
-			break letters
+			isInComment = true
 		default:
 			word.WriteRune(r)
 			isInWord = true

@@ -3,7 +3,6 @@
 package s3
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -29,18 +28,15 @@ printf '{"Version": 1, "AccessKeyId": "run%d", "SecretAccessKey": "[%s]"`+moreJS
 }
 
 func withCommand(t *testing.T, command string) string {
-	return "AWS_ACCESS_KEY_ID= AWS_SHARED_CREDENTIALS_FILE=" +
+	return noKeys + "AWS_SHARED_CREDENTIALS_FILE=" +
 		fileWith(t, "[default]\ncredential_process = "+command+"\n")
 }
 
 func keysOfProfile(t *testing.T, variables string) string {
 	setVariables(t, variables)
-	c, err := readCredentialsFile()
+	p, err := newProvider(t.Context())
 	require.NoError(t, err)
-	if c == nil {
-		return "none"
-	}
-	v, err := c.GetWithContext(nil)
+	v, err := p.Retrieve()
 	require.NoError(t, err)
 	return v.SecretAccessKey
 }
@@ -63,23 +59,51 @@ func TestTheCommandOfAProfileIsSplitByAmazonsRules(t *testing.T) {
 	require.Equal(t, []string{`C:\My Tools\keys.cmd`, `C:\a`}, words)
 }
 
-func TestWhereAProfileFindsItsKeys(t *testing.T) {
-	command := "credential_process = " + keyProgram(t, "keys", "")
-	const keys = "[default]\naws_access_key_id=i\naws_secret_access_key=static\n"
-	static, both := fileWith(t, keys), fileWith(t, keys+command+" own")
-	config := " AWS_CONFIG_FILE=" + fileWith(t, fmt.Sprintf("[default]\n%s default\n"+
-		"[profile work]\ns3 =\n  max_queue_size = 1\n%[1]s work\n"+
-		"[profile role]\nrole_arn = a\n%[1]s role\n", command))
-	for variables, want := range map[string]string{
-		"AWS_SHARED_CREDENTIALS_FILE=" + both:                                "[own]",
-		"AWS_PROFILE=default AWS_SHARED_CREDENTIALS_FILE=" + static + config: "static",
-		"AWS_PROFILE=work" + config:                                          "[work]",
-		"AWS_PROFILE=default" + config:                                       "[default]",
-		"AWS_PROFILE=role" + config:                                          "none",
-		config:                                                               "none",
-	} {
-		require.Equal(t, want, keysOfProfile(t, variables), variables)
-	}
+func TestWhichCommandRuns(t *testing.T) {
+	t.Setenv("PATH", "") // the container image has no shell in it
+	program := filepath.Join(t.TempDir(), "keys")
+	require.NoError(t, os.WriteFile(program, []byte(`#!/bin/sh
+IFS='|'
+printf '{"Version": 1, "AccessKeyId": "command[%s]", "SecretAccessKey": "secret"}' "$*"
+`), 0o700))
+	command := "credential_process = " + program
+	night := []string{"AWS_PROFILE=night backup"}
+	checkSigners(t, []signerCase{
+		{name: "a dotted profile with a command", variables: []string{"AWS_PROFILE=prod.backup"},
+			credentials: keysOf("prod"), config: "[profile prod.backup]\n" + command,
+			signer: "command[]"},
+		{name: "a dotted profile with keys", variables: []string{"AWS_PROFILE=prod.eu"},
+			credentials: "[prod]\n" + command + "\n" + keysOf("prod.eu"), signer: "prod.eu"},
+		{name: "keys beside a command", credentials: keysOf("default") + command,
+			signer: "default"},
+		{name: "single quotes", variables: night, config: "[profile 'night backup']\n" + command,
+			signer: "command[]"},
+		{name: "double quotes", variables: night, config: "[profile \"night backup\"]\n" + command,
+			signer: "command[]"},
+		{name: "two spaces", variables: []string{"AWS_PROFILE=work"},
+			config: "[profile  work]\n" + command + "\n --a=b", signer: "command[--a=b]"},
+		{name: "profile default", config: "[profile default]\n" + command, signer: "command[]"},
+		{name: "a second line with a value", signer: "command[--role=backup]",
+			config: "[default]\n" + command + "\n  --role=backup\nregion = eu-west-1\n" +
+				"[profile other]\n" + command + "\n  --role=other\n"},
+		{name: "a second line without a value", config: "[default]\n" + command + "\n  --quiet\n",
+			signer: "command[--quiet]"},
+		{name: "a comment and a backslash between the lines", signer: "command[a|b]",
+			config: "[default]\r\n" + command + " # c\r\n  a \\\r\n  b\r\n"},
+		{name: "a second line in another profile", signer: "default",
+			credentials: keysOf("default") + "[other]\n" + command + "\n  --quiet\n"},
+		{name: "all settings are indented", signer: "command[]",
+			config: "[default]\n  " + command + "\n  region = eu-west-1\n"},
+		{name: "the command of the credentials file wins", signer: "command[b]",
+			config: "[default]\n" + command + " a", credentials: "[default]\n" + command + " b"},
+		{name: "a role beside a command", config: "[default]\nrole_arn = r\n" + command,
+			signer: "r<command[]"},
+		{name: "two roles after a command", signer: "b<a+x<command[]",
+			config: "[default]\nrole_arn = b\nsource_profile = a\n[profile a]\nrole_arn = a\n" +
+				"external_id = x\nsource_profile = c\n[profile c]\n" + command},
+		{name: "a missing program", credentials: "[default]\nCREDENTIAL_PROCESS = nothing\n",
+			refusal: "credential_process has failed"},
+	})
 }
 
 func TestTheCommandRunsAgainOnlyForKeysThatHaveEnded(t *testing.T) {
@@ -116,8 +140,8 @@ func TestKeysAreRenewedBeforeTheyExpire(t *testing.T) {
 	keys, err := parseProcessOutput([]byte(`{"Version": 1, "AccessKeyId": "i", "SecretAccessKey":
 		"s", "SessionToken": "t", "Expiration": "2030-01-01T01:00:00Z"}`), now)
 	require.NoError(t, err)
-	require.Equal(t, now.Add(48*time.Minute), keys.renewal)
-	require.Equal(t, "t", keys.value.SessionToken)
+	require.Equal(t, now.Add(48*time.Minute), keys.Expires)
+	require.Equal(t, "t", keys.SessionToken)
 }
 
 func TestAFailedCommandIsNamedWithoutItsSecrets(t *testing.T) {
@@ -128,7 +152,7 @@ func TestAFailedCommandIsNamedWithoutItsSecrets(t *testing.T) {
 		`echo '{"Version": 2, ` + keys + `}'`:     "Version 2",
 		`echo '{"Expiration": "x",` + keys + `}'`: "must print Expiration",
 		`echo "hush`:                              "lacks a closing quote",
-		`# hush`:                                  "names no program",
+		`# hush`:                                  "has no complete keys",
 	} {
 		setVariables(t, withCommand(t, command))
 		_, err := Open(objects.Location{Bucket: "bucket"})

@@ -2,135 +2,121 @@ package s3
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
-	"gopkg.in/ini.v1"
+	"github.com/aws/aws-sdk-go-v2/config"
 )
 
-// errNoKeys says that the credentials file is missing, or has nothing for the profile.
-var errNoKeys = errors.New("the profile has no keys")
-
-// profileProvider gives the keys of a profile in Amazon's credentials file. The provider of the
-// library overlooks names in capitals, and splits the command of credential_process at each space.
-type profileProvider struct {
-	file    string
-	profile string
-	config  string      // the path of Amazon's other file, or "" if that does not count
-	process processKeys // the last result of credential_process, if the profile has one
+// profile is what Amazon's SDK has read about one profile. The zero value is no profile.
+type profile struct {
+	name     string
+	variable string // that has named the profile, or ""
+	exists   bool
+	settings config.SharedConfig
+	files    profileFiles
 }
 
-// readCredentialsFile returns nil if there is no file, or if it has no keys for the profile. A file
-// that cannot be used is an error, because the role of the machine is somebody else.
-func readCredentialsFile() (*credentials.Credentials, error) {
-	p := &profileProvider{file: fileOfAmazon("SHARED_CREDENTIALS_FILE", "credentials"),
-		profile: cmp.Or(env("PROFILE"), "default")}
-	if env("PROFILE") != "" { // or a file of the home could replace the role of a machine unasked
-		p.config = fileOfAmazon("CONFIG_FILE", "config")
+// profileFiles are Amazon's two files.
+type profileFiles struct {
+	credentials profileFile
+	config      profileFile
+}
+
+// profileFile has no text if the file is missing.
+type profileFile struct {
+	path string
+	text string
+}
+
+// String names the profile for a message.
+func (p *profile) String() string {
+	if p.variable == "" {
+		return fmt.Sprintf("the profile %q of AWS", p.name)
 	}
-	c := credentials.New(p)
-	_, err := c.GetWithContext(nil)
-	if errors.Is(err, errNoKeys) {
-		return nil, nil
+	return fmt.Sprintf("the profile %q in %s", p.name, p.variable)
+}
+
+// loadProfile takes the profile that the variables name, or else the default one.
+func loadProfile(ctx context.Context, variables *config.EnvConfig) (*profile, error) {
+	p := &profile{name: cmp.Or(variables.SharedConfigProfile, config.DefaultSharedConfigProfile)}
+	if env("PROFILE") != "" {
+		p.variable = "AWS_PROFILE"
+	} else if variables.SharedConfigProfile != "" {
+		p.variable = "AWS_DEFAULT_PROFILE"
 	}
-	if err != nil {
+	var err error
+	if p.files, err = readProfileFiles(); err != nil {
 		return nil, err
 	}
-	return c, nil
-}
 
-func fileOfAmazon(variable, name string) string {
-	if home, err := os.UserHomeDir(); env(variable) == "" && err == nil {
-		return filepath.Join(home, ".aws", name)
+	// "aws configure" puts quotes around a name with a space, in one file of the two. The SDK
+	// takes them for a part of the name, and so it sees two profiles.
+	for _, spelling := range []string{p.name, "'" + p.name + "'", `"` + p.name + `"`} {
+		found, err := config.LoadSharedConfigProfile(ctx, spelling,
+			func(o *config.LoadSharedConfigOptions) {
+				o.CredentialsFiles = []string{p.files.credentials.path}
+				o.ConfigFiles = []string{p.files.config.path}
+			})
+		missing, isMissing := errors.AsType[config.SharedConfigProfileNotExistError](err)
+		switch {
+		case isMissing && missing.Profile == spelling: // and not its source_profile
+			continue
+		case err != nil:
+			return nil, fmt.Errorf("cannot use %s: %s: correct it in %s or %s", p,
+				oneSpace(err.Error()), p.files.credentials.path, p.files.config.path)
+		case !hasIdentity(&p.settings):
+			p.exists, p.settings = true, found
+		case hasIdentity(&found):
+			return nil, fmt.Errorf("%s has credentials under two names: remove the quotes from "+
+				"[profile %s] in %s", p, spelling, p.files.config.path)
+		}
 	}
-	return env(variable)
+	return p, nil
 }
 
-// IsExpired is always true for keys that stand in the file, so that new ones need no restart.
-func (p *profileProvider) IsExpired() bool { return !p.process.areFresh() }
-
-func (p *profileProvider) Retrieve() (credentials.Value, error) {
-	return p.RetrieveWithCredContext(nil)
+// origin returns the end of the chain of source_profile, which has the first keys.
+func (p *profile) origin() *config.SharedConfig {
+	s := &p.settings
+	for s.Source != nil {
+		s = s.Source
+	}
+	return s
 }
 
-func (p *profileProvider) RetrieveWithCredContext(
-	*credentials.CredContext,
-) (credentials.Value, error) {
-	keys, err := p.retrieve()
+// runsCommand reports whether the first keys come from a credential_process. The SDK prefers each
+// other source in the same profile.
+func (p *profile) runsCommand() bool {
+	s := p.origin()
+	return s.CredentialProcess != "" && !s.Credentials.HasKeys() && !hasLogin(s)
+}
+
+func readProfileFiles() (files profileFiles, err error) {
+	files.credentials, err = readProfileFile("AWS_SHARED_CREDENTIALS_FILE",
+		config.DefaultSharedCredentialsFilename())
 	if err != nil {
-		return keys, fmt.Errorf("cannot use the profile %q of AWS: %w", p.profile, err)
+		return files, err
 	}
-	keys.SignerType = credentials.SignatureV4
-	return keys, nil
+	files.config, err = readProfileFile("AWS_CONFIG_FILE", config.DefaultSharedConfigFilename())
+	return files, err
 }
 
-func (p *profileProvider) retrieve() (none credentials.Value, err error) {
-	p.process = processKeys{}
-	found, err := readSection(p.file, p.profile)
-	if err == nil && found == (profileSection{}) {
-		found, err = p.readConfig()
+// readProfileFile refuses a file that the SDK would take for an empty one.
+func readProfileFile(variable, usualPath string) (profileFile, error) {
+	named := os.Getenv(variable)
+	file := profileFile{path: cmp.Or(named, usualPath)}
+	if _, err := os.Stat(file.path); err != nil && named == "" {
+		return file, nil // this also fails for a service that may not enter its home
 	}
-	switch {
-	case err != nil:
-		return none, err
-	case found.command != "":
-		// Amazon's tools prefer the keys of the profile. But releases of cairn have ignored them
-		// beside a command, so a working member may have revoked ones there.
-		p.process, err = runCredentialProcess(found.command)
-		return p.process.value, err
-	case found.keys.AccessKeyID != "" && found.keys.SecretAccessKey != "":
-		return found.keys, nil
-	case found.keys.AccessKeyID != "":
-		return none, fmt.Errorf("%s has aws_access_key_id: add aws_secret_access_key", p.file)
+	text, err := os.ReadFile(file.path)
+	if err != nil && named != "" {
+		return file, fmt.Errorf("%s: %w: correct the variable, or unset it", variable, err)
 	}
-	return none, errNoKeys
-}
-
-// readConfig takes only the command from the file in which Amazon's manual puts it.
-func (p *profileProvider) readConfig() (profileSection, error) {
-	name := "profile " + p.profile
-	if p.profile == "default" {
-		name = p.profile
-	}
-	found, err := readSection(p.config, name)
-	if found.assumesRole { // the keys of the command would be those of somebody else
-		return profileSection{}, err
-	}
-	return profileSection{command: found.command}, err
-}
-
-// profileSection is what one file says about a profile.
-type profileSection struct {
-	keys        credentials.Value
-	command     string // of credential_process
-	assumesRole bool
-}
-
-// readSection takes a missing file for an empty one.
-func readSection(file, name string) (found profileSection, _ error) {
-	if _, err := os.Stat(file); err != nil {
-		return found, nil // this also fails for a service that may not enter its home
-	}
-	text, err := os.ReadFile(file)
 	if err != nil {
-		return found, fmt.Errorf("%w: correct the file, or remove it", err)
+		return file, fmt.Errorf("%w: correct the file, or remove it", err)
 	}
-	plain, plainErr := ini.LoadSources(ini.LoadOptions{InsensitiveKeys: true}, text)
-	// A command keeps its quotes, and "#" between them is no comment.
-	raw, rawErr := ini.LoadSources(ini.LoadOptions{InsensitiveKeys: true,
-		PreserveSurroundedQuote: true, IgnoreInlineComment: true}, text)
-	if plainErr != nil || rawErr != nil { // these errors may quote a secret
-		return found, fmt.Errorf("%s: a line is malformed: correct the file, or remove it", file)
-	}
-
-	section := plain.Section(name)
-	found.keys.AccessKeyID = section.Key("aws_access_key_id").String()
-	found.keys.SecretAccessKey = section.Key("aws_secret_access_key").String()
-	found.keys.SessionToken = section.Key("aws_session_token").String()
-	found.command = raw.Section(name).Key("credential_process").Value()
-	found.assumesRole = section.HasKey("role_arn")
-	return found, nil
+	file.text = string(text)
+	return file, file.checkHeaders()
 }

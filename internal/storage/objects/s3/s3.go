@@ -32,7 +32,7 @@ type Store struct {
 	host      string // of the endpoint, for messages
 	clients   *clientChoice
 	transport *http.Transport
-	creds     *credentials.Credentials
+	keys      *provider
 	sse       encrypt.ServerSide // nil for the default of the bucket
 }
 
@@ -55,7 +55,7 @@ func mayRejectKeys(answer minio.ErrorResponse) bool {
 		answer.StatusCode == http.StatusForbidden || strings.Contains(answer.Code, "Token")
 }
 
-// Open takes endpoint, region and credentials from the usual AWS_* variables.
+// Open takes endpoint and region from the usual AWS_* variables. See chooseSource for the keys.
 func Open(at objects.Location) (*Store, error) {
 	if err := s3utils.CheckValidBucketName(at.Bucket); err != nil {
 		return nil, fmt.Errorf("bucket %q: %w", at.Bucket, err)
@@ -79,10 +79,11 @@ func Open(at objects.Location) (*Store, error) {
 	}
 	transport.MaxIdleConnsPerHost = 64
 	transport.ResponseHeaderTimeout = objects.MaxSilence // objects.Timed has the shorter limits
-	creds, err := findCredentials(transport)
+	keys, err := newProvider(context.Background())
 	if err != nil {
 		return nil, err
 	}
+	creds := credentials.New(keys)
 	clients, err := newClientChoice(endpoint.Host, at, minio.Options{Creds: creds, Secure: secure,
 		Transport: listTransport{transport, creds}, Region: env("REGION", "DEFAULT_REGION"),
 		MaxRetries: 3})
@@ -93,7 +94,7 @@ func Open(at objects.Location) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Store{at, endpoint.Host, clients, transport, creds, sse}, nil
+	return &Store{at, endpoint.Host, clients, transport, keys, sse}, nil
 }
 
 // env returns the first of some AWS_* variables that is set.
@@ -102,47 +103,6 @@ func env(names ...string) (value string) {
 		value = cmp.Or(value, os.Getenv("AWS_"+name))
 	}
 	return value
-}
-
-// findCredentials does not use the chain of the library, which hides errors and goes on without
-// credentials.
-func findCredentials(transport http.RoundTripper) (*credentials.Credentials, error) {
-	variables := credentials.NewEnvAWS()
-	if v, err := variables.GetWithContext(nil); err == nil && v.AccessKeyID != "" {
-		return variables, nil
-	}
-	if c, err := readCredentialsFile(); c != nil || err != nil {
-		return c, err
-	}
-	if profile := env("PROFILE"); profile != "" { // the role of the machine is somebody else
-		return nil, fmt.Errorf("AWS_PROFILE: the credentials file has no keys for %q, and cairn "+
-			"reads only credential_process in ~/.aws/config: set the variables that \"aws "+
-			"configure export-credentials --format env\" prints", profile)
-	}
-	role := &credentials.IAM{Client: &http.Client{Transport: transport, Timeout: 5 * time.Second}}
-	if env("WEB_IDENTITY_TOKEN_FILE") != "" {
-		role.Endpoint = env("ENDPOINT_URL_STS") // without it, the library asks Amazon
-	} else if env("CONTAINER_CREDENTIALS_RELATIVE_URI", "CONTAINER_CREDENTIALS_FULL_URI") == "" {
-		if strings.EqualFold(env("EC2_METADATA_DISABLED"), "true") {
-			return nil, errors.New("there are no credentials for S3: set AWS_ACCESS_KEY_ID and " +
-				"AWS_SECRET_ACCESS_KEY")
-		}
-		role.Endpoint = env("EC2_METADATA_SERVICE_ENDPOINT")
-	}
-	return credentials.New(explainedRole{role}), nil
-}
-
-// explainedRole tells a user who has forgotten the keys why cairn asks for a role.
-type explainedRole struct{ *credentials.IAM }
-
-func (r explainedRole) RetrieveWithCredContext(
-	c *credentials.CredContext,
-) (credentials.Value, error) {
-	v, err := r.IAM.RetrieveWithCredContext(c)
-	if err != nil {
-		err = fmt.Errorf("AWS_ACCESS_KEY_ID is not set, and no role gives credentials: %w", err)
-	}
-	return v, err
 }
 
 // Close closes the connections that are not in use.
@@ -154,7 +114,7 @@ func (s *Store) key(name string) string { return path.Join(s.at.Path, name) }
 func (s *Store) explain(err error, permissions string) error {
 	answer := minio.ToErrorResponse(err)
 	if mayRejectKeys(answer) {
-		s.creds.Expire() // keys without an expiration would otherwise stay until a restart
+		s.keys.rejected.Store(true) // keys without an expiration would stay until a restart
 	}
 	switch {
 	case err == nil:

@@ -78,7 +78,6 @@ func TestHostsOfAmazon(t *testing.T) {
 
 func TestWrongVariables(t *testing.T) {
 	for variables, want := range map[string]string{
-		"AWS_ACCESS_KEY_ID= AWS_PROFILE=typo":   `no keys for "typo"`,
 		"AWS_ENDPOINT_URL= AWS_REGION=xx-new-9": "check AWS_REGION",
 		"CAIRN_S3_SSE=yes":                      "must be aws:kms",
 	} {
