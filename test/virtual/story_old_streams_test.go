@@ -378,7 +378,7 @@ func TestASnapshotEndsTheTokensOfAnOldPassword(t *testing.T) {
 		behind := s.Followers()[0]
 		conn := s.Conn(behind.URL())
 		tokens := map[string]context.Context{}
-		for _, user := range []string{"changed", "recreated", "same"} {
+		for _, user := range []string{"changed", "deleted", "recreated", "same"} {
 			s.ok(s.k.UserAdd(s.ctx, user, "old"))
 			r, err := pb.NewAuthClient(conn).Authenticate(s.ctx,
 				&pb.AuthenticateRequest{Name: user, Password: "old"})
@@ -390,6 +390,7 @@ func TestASnapshotEndsTheTokensOfAnOldPassword(t *testing.T) {
 		time.Sleep(6 * time.Second) // the leader gives the connections up
 		k := s.at(s.Leader())
 		s.ok(k.UserChangePassword(s.ctx, "changed", "new"))
+		s.ok(k.UserDelete(s.ctx, "deleted"))
 		s.ok(k.UserDelete(s.ctx, "recreated"))
 		s.ok(k.UserAdd(s.ctx, "recreated", "new"))
 		for range 1500 {
@@ -398,9 +399,13 @@ func TestASnapshotEndsTheTokensOfAnOldPassword(t *testing.T) {
 		s.Repair()
 		s.logged(behind, "installed a snapshot")
 		time.Sleep(5 * time.Second)
+		// A token that had stayed would now work for a stranger with the same name.
+		s.ok(k.UserAdd(s.ctx, "deleted", "new"))
+		time.Sleep(time.Second) // all members know the user
 
 		for user, want := range map[string]codes.Code{"same": codes.OK,
-			"changed": codes.Unauthenticated, "recreated": codes.Unauthenticated} {
+			"changed": codes.Unauthenticated, "recreated": codes.Unauthenticated,
+			"deleted": codes.Unauthenticated} {
 			_, err := pb.NewClusterClient(conn).MemberList(tokens[user], &pb.MemberListRequest{})
 			require.Equal(t, want, status.Code(err), user)
 		}
