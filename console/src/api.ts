@@ -50,16 +50,22 @@ const answerWithin = 15_000;
 const limited = (signal?: AbortSignal, within = answerWithin) =>
   AbortSignal.any([AbortSignal.timeout(within), ...(signal ? [signal] : [])]);
 
+/** The token with which each response was asked for. */
+const tokenOf = new WeakMap<Response, string>();
+
 async function request(path: string, init: RequestInit): Promise<Response> {
   const headers: Record<string, string> = { "Content-Type": "application/json" };
-  if (token.value) headers.Authorization = token.value;
+  const sent = token.value;
+  if (sent) headers.Authorization = sent;
   try {
-    return await fetch(`../${path}`, {
+    const r = await fetch(`../${path}`, {
       credentials: "same-origin",
       cache: "no-store",
       ...init,
       headers: { ...headers, ...(init.headers as object) },
     });
+    tokenOf.set(r, sent);
+    return r;
   } catch (e) {
     if ((e as Error).name === "AbortError") throw e; // the page no longer needs the answer
     throw new CallError("the member does not answer", 14);
@@ -75,7 +81,8 @@ async function failure(r: Response): Promise<CallError> {
   } catch {
     // Not JSON: a proxy answered, or a page of the member.
   }
-  if (error.signedOut) needsLogin.value = true;
+  // The response to a call from before the sign-in says nothing about the new token.
+  if (error.signedOut && tokenOf.get(r) === token.value) needsLogin.value = true;
   return error;
 }
 
@@ -166,7 +173,6 @@ export const signInWithCertificate = () =>
   beginSession(() => callWith("Cairn-Sign-In", "certificate", "cairn/v1/session/certificate"));
 
 async function beginSession(login: () => Promise<{ token: string }>): Promise<void> {
-  setToken("");
   const answer = await login();
   setToken(answer.token);
   needsLogin.value = false;

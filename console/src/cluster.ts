@@ -1,7 +1,8 @@
 // What every page knows of the cluster, and whether the user may change it.
 import { computed, effect, signal } from "@preact/signals";
 import { type CallError, inspect, needsLogin, setToken, token } from "./api.ts";
-import type { ClusterReport } from "./types.ts";
+import type { Rights } from "./rights.ts";
+import type { AccessAnswer, ClusterReport } from "./types.ts";
 
 /** settings are in the page itself: they are known before anybody signs in. */
 export const settings: { name: string; color: string; edit: boolean; v2: boolean; certificates: boolean } = JSON.parse(
@@ -9,6 +10,7 @@ export const settings: { name: string; color: string; edit: boolean; v2: boolean
 );
 
 export const report = signal<ClusterReport | undefined>(undefined);
+export const rights = signal<Rights | undefined>(undefined);
 /** Why the last report did not come, and when the last one came. */
 export const trouble = signal<CallError | undefined>(undefined);
 export const reportedAt = signal(0);
@@ -31,6 +33,9 @@ export async function refreshCluster(): Promise<void> {
     reportedAt.value = Date.now();
     trouble.value = undefined;
     if (!report.value.auth_enabled && token.value) setToken(""); // users were switched off
+    const root = report.value.root ?? false;
+    const { readable = [] } = root ? {} : await inspect<AccessAnswer>("access");
+    rights.value = { root, readable };
   } catch (e) {
     trouble.value = e as CallError;
   }

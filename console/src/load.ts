@@ -5,7 +5,7 @@ import type { CallError } from "./api.ts";
 
 export interface Loaded<T> {
   data?: T;
-  error?: CallError; // of the last request; data may still be there
+  error?: CallError; // of the last request; data may still be there, unless the member refuses it
   at: number; // when data arrived, in milliseconds
   refresh: () => void;
 }
@@ -22,8 +22,9 @@ export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, deps: unkn
       try {
         const data = await load(stop.signal);
         if (!stop.signal.aborted) setState({ data, at: Date.now() });
-      } catch (error) {
-        if (!stop.signal.aborted) setState((old) => ({ ...old, error: error as CallError }));
+      } catch (e) {
+        const error = e as CallError;
+        if (!stop.signal.aborted) setState((old) => (error.denied ? { error, at: 0 } : { ...old, error }));
       }
       if (every > 0 && !stop.signal.aborted && !document.hidden) timer = window.setTimeout(run, every);
     };

@@ -1,4 +1,4 @@
-// The login lies over the page, so that the view and drafts stay.
+// The form in which a user signs in.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { signIn, signInWithCertificate } from "./api.ts";
 import { clusterColor, clusterName, refreshCluster, settings } from "./cluster.ts";

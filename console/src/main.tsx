@@ -5,6 +5,7 @@ import { startRouting } from "./route.ts";
 import { startSession } from "./session.ts";
 
 startRouting();
-startSession();
-watchCluster();
-render(<Frame />, document.body);
+if (startSession()) {
+  watchCluster();
+  render(<Frame />, document.body);
+}

@@ -46,9 +46,22 @@ export function address(page: string, params: Record<string, Bytes | undefined> 
 
 export const route = signal<Route>({ page: "overview", params: {} });
 
-const read = () => {
+// An address names keys and users, and a page cannot delete the entries of the browser's history. So each
+// entry has the number of the tab's visit, and one of an earlier visit opens its page without parameters.
+const visitName = "cairn-visit";
+const visit = () => Number(sessionStorage.getItem(visitName));
+
+function read(): void {
+  const earlier = (history.state?.visit ?? visit()) !== visit();
+  history.replaceState({ visit: visit() }, "", earlier ? address(parseRoute(location.hash).page) : undefined);
   route.value = parseRoute(location.hash);
-};
+}
+
+/** forgetAddresses takes the parameters from the present address, and from those that "back" leads to. */
+export function forgetAddresses(): void {
+  sessionStorage.setItem(visitName, String(visit() + 1));
+  read();
+}
 
 export function startRouting(): void {
   read();

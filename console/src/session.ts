@@ -1,39 +1,117 @@
-// A signed-in user stays signed in while tabs are used. A new tab asks the open ones for their token.
+// The session of a user. It lasts while tabs are used, and a new tab asks the open ones for its token.
+// At its end, each tab loads the page again: that drops all data, whichever module keeps it.
 import { effect } from "@preact/signals";
-import { call, needsLogin, setToken, token } from "./api.ts";
-import { report } from "./cluster.ts";
+import { render } from "preact";
+import { inspect, needsLogin, setToken, token } from "./api.ts";
+import { report, rights } from "./cluster.ts";
+import { type Rights, narrowed } from "./rights.ts";
+import { forgetAddresses } from "./route.ts";
 
-const forgetAfter = 60 * 60_000; // without input
+const signOutAfter = 60 * 60_000; // without input in any tab
 const renewEvery = 2 * 60_000; // simple tokens end after 5 minutes without a call
 
-export function startSession(): void {
-  const channel = new BroadcastChannel(`cairn ${location.host}`);
-  channel.onmessage = ({ data }) => {
-    if (data === "token?" && token.value) channel.postMessage({ token: token.value });
-    if (data === "signed out") setToken("");
-    if (data?.token && !token.value) {
-      setToken(data.token);
+type Message =
+  | { kind: "token wanted" }
+  | { kind: "token"; token: string; signOuts: string }
+  | { kind: "token refused" }
+  | { kind: "used"; at: number };
+
+const channel = new BroadcastChannel(`cairn ${location.host}`);
+const tellTabs = (message: Message) => channel.postMessage(message);
+
+// The member does not learn of a sign-out, and a tab that sleeps or shows another site gets no message.
+// So the browser counts the sign-outs, and each tab remembers the count at which it has got its token.
+const countName = "cairn-sign-outs";
+const signOuts = (storage: Storage) => storage.getItem(countName) ?? "0";
+
+let leaving = false;
+
+/** forget takes all that the user has seen or typed out of this tab. */
+function forget(): void {
+  if (leaving) return;
+  leaving = true;
+  channel.onmessage = null;
+  render(null, document.body); // the new page may be slow to come
+  forgetAddresses();
+  location.reload();
+}
+
+function endSession(): void {
+  forget();
+  setToken("");
+}
+
+/** signOut ends the session in all tabs. */
+export function signOut(): void {
+  localStorage.setItem(countName, String(Number(signOuts(localStorage)) + 1));
+  endSession();
+}
+
+function followSignOut(): void {
+  if (token.peek() && signOuts(sessionStorage) !== signOuts(localStorage)) endSession();
+}
+
+/** checkToken counts as a use of the token. If the member refuses it, the session ends. */
+async function checkToken(): Promise<void> {
+  if (token.value) await inspect("access").catch(() => {}); // the next call of a page shows other errors
+}
+
+function onRefusal(): void {
+  const signedIn = token.peek() !== "";
+  const sawClusterWithoutUsers = report.peek() !== undefined;
+  if (leaving || !(signedIn || sawClusterWithoutUsers)) return;
+  tellTabs({ kind: "token refused" }); // a hidden tab makes no calls by itself
+  endSession();
+}
+
+let used = Date.now();
+
+async function onMessage(message: Message): Promise<void> {
+  switch (message.kind) {
+    case "token wanted":
+      await checkToken();
+      if (token.value) tellTabs({ kind: "token", token: token.value, signOuts: signOuts(sessionStorage) });
+      break;
+    case "token":
+      if (token.value || message.signOuts !== signOuts(localStorage)) break;
+      setToken(message.token);
       needsLogin.value = false;
-    }
-  };
+      break;
+    case "token refused":
+      await checkToken(); // this tab may have another one
+      break;
+    case "used":
+      used = Math.max(used, message.at);
+  }
+}
+
+/** startSession returns false if the user has signed out while this tab was away. The page then loads again. */
+export function startSession(): boolean {
+  followSignOut();
+  if (leaving) return false;
+  for (const event of ["storage", "pageshow"]) addEventListener(event, followSignOut);
+  channel.onmessage = ({ data }) => onMessage(data);
   effect(() => {
-    if (needsLogin.value && !token.value) channel.postMessage("token?");
+    if (token.value) sessionStorage.setItem(countName, signOuts(localStorage));
+    else if (needsLogin.value && !leaving) tellTabs({ kind: "token wanted" });
+  });
+  effect(() => {
+    if (needsLogin.value) onRefusal();
   });
 
-  let used = Date.now();
+  let before: Rights | undefined;
+  effect(() => {
+    const now = rights.value;
+    if (before && now && narrowed(before, now)) forget();
+    before = now;
+  });
+
   for (const event of ["pointerdown", "keydown"]) addEventListener(event, () => (used = Date.now()), { passive: true });
   setInterval(() => {
     if (!token.value) return;
-    if (Date.now() - used > forgetAfter) signOut();
-    else call("v3/auth/status").catch(() => {}); // the next call of a page says what is wrong
+    tellTabs({ kind: "used", at: used });
+    if (Date.now() - used > signOutAfter) signOut();
+    else checkToken();
   }, renewEvery);
-
-  signOut = () => {
-    channel.postMessage("signed out");
-    report.value = undefined; // what the user has seen goes, too
-    setToken("");
-    needsLogin.value = true;
-  };
+  return true;
 }
-
-export let signOut = (): void => setToken("");

@@ -54,7 +54,7 @@ test("a user sees what the user may read, and nothing else", async () => {
   await page.getByRole("button", { name: "ann" }).click();
   await page.getByRole("button", { name: "Sign out ann" }).click();
   await page.getByRole("button", { name: "Sign in" }).waitFor();
-  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+  assert.equal(await page.evaluate(() => sessionStorage.getItem("cairn-token")), null);
 });
 
 test("root asks who may do what, and gives a role", async () => {
