@@ -82,7 +82,7 @@ func TestUndoForYourEtcd(t *testing.T) {
 			require.NoError(t, err)
 		}
 		require.Contains(t, sh("cairn undo routes/ --backup snapshot.db --endpoints "+other.Addr),
-			"may be from another cluster")
+			"from another cluster")
 	})
 }
 
@@ -129,7 +129,7 @@ func TestUndoNamesANewerStateAndAMissingPermission(t *testing.T) {
 		out := sh(`etcdctl put app/db db1; etcdctl snapshot save s.db
 			etcdctl put app/db db2; etcdctl put app/pool 10; etcdctl del app/ --prefix
 			cairn undo app/ --backup s.db`)
-		require.Contains(t, out, "To take that one: cairn undo app/ --at rev:4\n")
+		require.Contains(t, out, "To take that one: cairn undo app/ --revisions 5\n")
 		sh(`etcdctl user add root:r; etcdctl user add ann:a; etcdctl role add reader
 			etcdctl role grant-permission reader read app/ --prefix
 			etcdctl user grant-role ann reader; etcdctl auth enable`)

@@ -21,7 +21,9 @@ type Choice struct {
 	// must be the revision before the first one.
 	Revisions Revisions
 	SeenAt    int64 // if set, the keys that were written after this revision are left alone
-	Values    bool  // Step.Now is needed also for objects of Kubernetes, which costs a read each
+	// Preview, if set, has the keys of Range. Those that differ from it are left alone.
+	Preview *Preview
+	Values  bool // Step.Now is needed also for objects of Kubernetes, which costs a read each
 }
 
 // Action is the write that would make a key as it was.
@@ -41,10 +43,11 @@ type Reason string
 const (
 	NotChosen    Reason = "not-chosen"    // it needs Choice.Changed or Choice.Created
 	LeaseEnded   Reason = "lease-ended"   // it would never expire again
-	ChangedLater Reason = "changed-later" // than Choice.Revisions or Choice.SeenAt
+	ChangedLater Reason = "changed-later" // than Choice.Revisions, SeenAt or Preview
 	Lock         Reason = "lock"          // it holds, or waits for, a lock or an election
 	Instance     Reason = "instance"      // it registers an instance of a service
 	Leased       Reason = "leased"        // a program has bound it to its lease since
+	Released     Reason = "released"      // its owner may have let it go: see judgeLeased
 	Harmful      Reason = "harmful"       // a check for Kubernetes says so: see Plan.Findings
 )
 
@@ -58,7 +61,8 @@ type Step struct {
 	Lease  int64            // that the key has after the write
 }
 
-// roleOf returns Lock or Instance for a key that coordinates running programs, and else "".
+// roleOf returns Lock or Instance if the name of a key shows that it coordinates running programs,
+// and else "".
 func roleOf(kv *client.KeyValue) Reason {
 	if kv.GetLease() == 0 {
 		return ""
@@ -66,7 +70,7 @@ func roleOf(kv *client.KeyValue) Reason {
 	_, inQueue := keylayout.QueueOf(string(kv.Key), kv.Lease)
 	_, _, inReadWriteLock := keylayout.ReadWriteLockOf(string(kv.Key))
 	switch {
-	case keylayout.AddressOf(string(kv.Value)) != "", inQueue && isOfGoZero(kv):
+	case inQueue && isOfGoZero(kv):
 		return Instance
 	case inQueue || inReadWriteLock:
 		return Lock
@@ -75,7 +79,7 @@ func roleOf(kv *client.KeyValue) Reason {
 }
 
 // isOfGoZero only chooses the word for a key that is left alone anyway. The instances of the other
-// frameworks count as ordinary keys: an undo brings them back while their leases live.
+// frameworks count as ordinary keys with a lease.
 func isOfGoZero(kv *client.KeyValue) bool {
 	in, _ := keylayout.InstanceOf(string(kv.Key), string(kv.Value), kv.Lease)
 	return in.Layout == keylayout.GoZero
@@ -86,13 +90,15 @@ type difference struct {
 	old          *client.KeyValue
 	now          *client.KeyValue
 	leaseEnded   bool // that of old
-	changedLater bool // than the revisions to undo
+	changedLater bool // than the revisions to undo, or the preview
 }
 
 func (d difference) isEmpty() bool {
 	return (d.old == nil) == (d.now == nil) && d.old.GetLease() == d.now.GetLease() &&
 		bytes.Equal(d.old.GetValue(), d.now.GetValue())
 }
+
+func (c Choice) names(key string) bool { return c.Named != nil && c.Named(key) }
 
 func (c Choice) decide(d difference) Step {
 	s := Step{Key: string(cmp.Or(d.old, d.now).Key), Action: Reset, Old: d.old, Now: d.now,
@@ -103,7 +109,7 @@ func (c Choice) decide(d difference) Step {
 	} else if d.now == nil {
 		s.Action, chosen = BringBack, true
 	}
-	named := c.Named != nil && c.Named(s.Key)
+	named := c.names(s.Key)
 	role := cmp.Or(roleOf(d.now), roleOf(d.old))
 	// A lock of an unknown layout looks like this, too. Its holder would not notice the write.
 	newOwner := s.Lease != d.old.GetLease()

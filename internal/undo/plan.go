@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -28,7 +29,8 @@ type Plan struct {
 	source   Source
 	choice   Choice
 	onStep   func(Step) error
-	expected bulk.Spool         // the keys that the plan puts, without values
+	expected bulk.Spool // the keys that the plan puts, without values
+	leased   leasedKeys
 	alive    map[int64]bool     // by lease
 	roots    map[kube.Root]bool // whether an API server has a prefix
 	reviews  map[kube.Root]*Review
@@ -38,6 +40,7 @@ type Plan struct {
 func NewPlan(cluster Cluster, source Source, choice Choice, onStep func(Step) error) *Plan {
 	p := &Plan{Writes: bulk.NewPlan(cluster.Client, cluster.Access, true),
 		Refused: bulk.Spool{Order: bulk.ByKey}, expected: bulk.Spool{Order: bulk.ByKey},
+		leased:  leasedKeys{bulk.Spool{Order: bulk.ByKey}, map[leasedPlace]int64{}},
 		cluster: cluster, source: source, choice: choice, onStep: onStep,
 		alive: map[int64]bool{}, roots: map[kube.Root]bool{}, reviews: map[kube.Root]*Review{}}
 	p.Writes.Refused = &p.Refused
@@ -51,6 +54,7 @@ func (p *Plan) Close() {
 	}
 	p.Refused.Close()
 	p.expected.Close()
+	p.leased.writes.Close()
 	p.Writes.Close()
 }
 
@@ -65,6 +69,9 @@ func (p *Plan) Compare(ctx context.Context) (err error) {
 			func(old, now *client.KeyValue) error {
 				return consider(difference{old: old, now: now})
 			})
+	}
+	if err == nil && len(p.leased.newest) > 0 {
+		err = p.judgeLeased(ctx)
 	}
 	if err != nil {
 		return err
@@ -85,6 +92,13 @@ func (p *Plan) consider(ctx context.Context, d difference) error {
 		return err
 	}
 	d.leaseEnded = !alive
+	if p.choice.Preview != nil {
+		seen, err := p.choice.Preview.Find(cmp.Or(d.old, d.now).Key)
+		if err != nil {
+			return err
+		}
+		d.changedLater = d.changedLater || ChangedSince(seen, d.now)
+	}
 	s := p.choice.decide(d)
 	keepsValue := s.Action == Reset && (s.Left == NotChosen || s.Left == ChangedLater)
 	if s.Left != "" && !keepsValue {
@@ -101,6 +115,8 @@ func (p *Plan) consider(ctx context.Context, d difference) error {
 		return p.onStep(s)
 	case objects != nil:
 		return objects.Add(s.write(), d.now)
+	case s.Action == BringBack && s.Lease != 0 && !p.choice.names(s.Key):
+		return p.leased.add(s.write())
 	}
 	return p.add(s, s.write())
 }

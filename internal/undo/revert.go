@@ -10,13 +10,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/undo/intent"
 )
 
-const (
-	// statusUpdate is the value of a change with which a controller has only reported on an object.
-	// One follows each change of a Deployment, and must not keep that from being taken back.
-	statusUpdate = "status"
-	// maxOverwritten bounds the objects for which a plan looks for those.
-	maxOverwritten = 10_000
-)
+// maxOverwritten bounds the objects for which a plan looks for updates of only the status.
+const maxOverwritten = 10_000
 
 // eachReverted calls a function for each key that the chosen revisions have changed. The old value
 // is that of the last other write, which may lie between two of these revisions.
@@ -46,11 +41,12 @@ func eachReverted(
 		}
 		w := bulk.Write{Key: string(c.Kv.Key)}
 		switch {
+		case c.changesNothing():
+			w.Harmless = true
 		case !choice.Revisions.Has(c.Revision):
-			if overwritten[w.Key] &&
-				intent.OnlyStatusDiffers(w.Key, c.Previous.GetValue(), c.Kv.Value) {
-				w.Value = statusUpdate
-			}
+			// An update of the status follows each change of a Deployment.
+			w.Harmless = overwritten[w.Key] &&
+				intent.OnlyStatusDiffers(w.Key, c.Previous.GetValue(), c.Kv.Value)
 		case c.Previous != nil:
 			w = bulk.Restoring(c.Previous)
 			if len(overwritten) < maxOverwritten && intent.RootOf(w.Key, c.Kv.Value) != "" {
@@ -90,7 +86,7 @@ func eachReverted(
 func (c Choice) passesOver(change bulk.Write, d difference) bool {
 	owned := cmp.Or(roleOf(d.now), roleOf(d.old)) != ""
 	inside := c.Revisions.Has(change.Seen-1) && c.Revisions.Has(change.Seen+1)
-	return owned && inside && (c.Named == nil || !c.Named(change.Key))
+	return owned && inside && !c.names(change.Key)
 }
 
 // keyChanges sums up the changes of one key. Of each change, Seen is the revision, and Delete the
@@ -116,10 +112,14 @@ func eachKeyChanges(changes *bulk.Spool, chosen Revisions, each func(keyChanges)
 			}
 			k = keyChanges{}
 		}
+		k.last = w
+		if w.Harmless {
+			return nil
+		}
 		if chosen.Has(w.Seen) && !k.unbroken {
 			k.start = w
 		}
-		k.last, k.unbroken = w, chosen.Has(w.Seen) || k.unbroken && w.Value == statusUpdate
+		k.unbroken = chosen.Has(w.Seen)
 		return nil
 	})
 	if err != nil {

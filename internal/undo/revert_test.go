@@ -23,7 +23,8 @@ func (emptyKV) Do(context.Context, client.Op) (client.OpResponse, error) {
 func TestARevertTrustsNoHistoryThatLacksSomething(t *testing.T) {
 	version := func(revision int64) *client.KeyValue {
 		return &client.KeyValue{Key: []byte("k"), CreateRevision: 2, ModRevision: revision,
-			Version: revision - 1}
+			Version: revision - 1,
+			Value:   []byte{byte(revision)}}
 	}
 	encoded := func(revision int64) []byte {
 		b, err := proto.Marshal(version(revision))

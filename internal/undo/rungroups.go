@@ -162,9 +162,7 @@ func (f *RunFinder) runOf(g requestGroup) Run {
 		Ended: last.time, User: last.user, Keys: g.keys, Requests: int64(len(g.requests)),
 		Key: first.key, Cut: g.cut, Repeats: g.repeats, Root: first.root,
 		ObjectKind: first.objectKind,
-		Partial:    f.forgot[first.kind] && !f.apart(all[0], first),
-		Alone: first.kind == Deletion && !f.releases &&
-			all[len(all)-len(g.requests)].revision == first.revision}
+		Partial:    f.forgot[first.kind] && !f.apart(all[0], first)}
 	for i, r := range g.requests {
 		from := r.revision
 		if i > 0 && f.SeesPuts && r.before == run.Revisions.Last() {
@@ -172,7 +170,6 @@ func (f *RunFinder) runOf(g requestGroup) Run {
 		}
 		run.Revisions.Add(from, r.revision)
 		run.Newest, run.Owned = max(run.Newest, r.newest), run.Owned+r.owned
-		run.Alone = run.Alone && r.newest < run.First && r.follows == 0
 	}
 	run.name(g.requests)
 	return run

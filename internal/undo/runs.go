@@ -57,9 +57,6 @@ type Run struct {
 	Batched  bool   // a request has several keys, so Subjects lacks some
 	// Release is set for a helm uninstall. Key is then the record that Helm has marked.
 	Release kube.Release
-	// Alone is set for a Deletion if an undo to the revision before it brings back just what the
-	// run has deleted.
-	Alone bool
 	// Partial is set if the finder has forgotten requests that may belong to the run.
 	Partial bool
 	// Cut is set if the run was parted from other requests although some users are not known, for
@@ -106,7 +103,8 @@ type objectChange struct {
 }
 
 // RunFinder groups changes into runs. It skips what programs do with their leases: locks,
-// elections, registrations and expiries. It also skips what Kubernetes does by itself.
+// elections, registrations and expiries. It also skips what Kubernetes does by itself, and writes
+// that change nothing.
 type RunFinder struct {
 	SeesPuts bool // Add gets all changes of the keys that an undo would select
 	// JoinUntimed lets near revisions without times be one run, as a loop on an etcd makes them.
@@ -128,12 +126,12 @@ type RunFinder struct {
 	requests [Creation + 1][]request
 	bytes    [Creation + 1]int
 	forgot   [Creation + 1]bool
-	releases bool // programs delete keys with a lease that a plan would bring back
 	objects  intent.Tracker
 	skipped  request // the last revision that began with locks or instances
 }
 
-// Add takes the next change. For a lock or an instance, the result is Automatic, too.
+// Add takes the next change. For a lock, an instance, or a write that changes nothing, the result
+// is Automatic, too.
 func (f *RunFinder) Add(c Change) intent.Verdict {
 	key := string(c.Kv.Key)
 	v := f.objects.Add(intent.Change{Revision: c.Revision, Key: key, Deleted: c.Deleted,
@@ -147,6 +145,10 @@ func (f *RunFinder) Add(c Change) intent.Verdict {
 	if roleOf(version) != "" {
 		f.countOwned(c.Revision)
 		return intent.Verdict{Automatic: true}
+	}
+	if c.changesNothing() {
+		v.Automatic = true
+		return v
 	}
 	r := f.requestOf(c, version.GetLease())
 	if r.changes == 1 || kind < r.kind {
@@ -235,7 +237,6 @@ func (f *RunFinder) finishRequest() {
 		return
 	}
 	if r.lease != 0 || r.automatic {
-		f.releases = f.releases || r.kind == Deletion
 		return
 	}
 	list := append(f.requests[r.kind], r)

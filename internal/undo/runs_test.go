@@ -26,7 +26,8 @@ func finderOf(script string) *RunFinder {
 	for word := range strings.FieldsSeq(script) {
 		key := word[1:]
 		old := keys[key]
-		kv := &client.KeyValue{Key: []byte(key), ModRevision: revision}
+		kv := &client.KeyValue{Key: []byte(key), Value: fmt.Append(nil, revision),
+			ModRevision: revision}
 		switch word[0] {
 		case '.':
 			now = now.Add(time.Minute)
@@ -58,12 +59,12 @@ func TestRuns(t *testing.T) {
 		kind   RunKind
 		want   string
 	}{
-		{"-a -b -c", Deletion, "10-12 alone"},
-		{"-a -b . -c", Deletion, "12 alone; 10-11"},
-		{"-a =lock/7 -b -lock/7", Deletion, "10-12 alone"},
+		{"-a -b -c", Deletion, "10-12"},
+		{"-a -b . -c", Deletion, "12; 10-11"},
+		{"-a =lock/7 -b -lock/7", Deletion, "10-12"},
 		{"=ttl7 -a -ttl7 -b", Deletion, "11,13"},
 		{"=ttl7 -ttl7", Deletion, ""},
-		{"-a =c -b", Deletion, "10,12 alone"},
+		{"-a =c -b", Deletion, "10,12"},
 		{"-a =b -b", Deletion, "10,12"},
 		{"-a -b =job -job -c =job -job -d", Deletion, "10-11,14,17; 16; 13"},
 		{"@ann -a @bob -b @ann -c", Deletion, "10,12 ann; 11 bob"},
@@ -73,11 +74,7 @@ func TestRuns(t *testing.T) {
 	} {
 		var got []string
 		for _, run := range finderOf(c.script).Runs(c.kind, 10) {
-			text := strings.TrimSpace(run.Revisions.String() + " " + run.User)
-			if run.Alone {
-				text += " alone"
-			}
-			got = append(got, text)
+			got = append(got, strings.TrimSpace(run.Revisions.String()+" "+run.User))
 		}
 		require.Equal(t, c.want, strings.Join(got, "; "), c.script)
 	}

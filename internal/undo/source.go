@@ -50,6 +50,11 @@ type Change struct {
 	Deleted  bool
 }
 
+// changesNothing reports whether a put has written the value and the lease that the key had.
+func (c Change) changesNothing() bool {
+	return !c.Deleted && difference{old: c.Previous, now: c.Kv}.isEmpty()
+}
+
 // Revisions is a set of revisions.
 type Revisions = bulk.Revisions
 

@@ -144,9 +144,7 @@ func undoMistakeAsAdvised(t *testing.T, chance *rand.Rand, mistake undoMistake) 
 	app.checkAndStopWriters()
 
 	// A preview advises these two flags. They take back later writes, but must not touch a lock.
-	// A released lock of an unknown layout needs --exclude, as the guide says.
-	out = o.run(fmt.Sprint("cairn undo app/ --changed --created --yes --at rev:", before, o.flags,
-		" --exclude app/mutex"))
+	out = o.run(fmt.Sprint("cairn undo app/ --changed --created --yes --at rev:", before, o.flags))
 	require.Contains(t, out, "belongs to a lock or an election")
 	app.checkCoordination()
 }

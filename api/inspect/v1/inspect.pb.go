@@ -2994,7 +2994,8 @@ type AccessAnswer struct {
 	UserCount     int64                  `protobuf:"varint,4,opt,name=user_count,json=userCount,proto3" json:"user_count,omitempty"` // all users
 	Readable      []*Interval            `protobuf:"bytes,5,rep,name=readable,proto3" json:"readable,omitempty"`                     // everything that the user may read
 	Writable      []*Interval            `protobuf:"bytes,6,rep,name=writable,proto3" json:"writable,omitempty"`
-	History       string                 `protobuf:"bytes,7,opt,name=history,proto3" json:"history,omitempty"` // ID of the history of the cluster; empty if it has none
+	History       string                 `protobuf:"bytes,7,opt,name=history,proto3" json:"history,omitempty"`     // ID of the history of the cluster; empty if it has none
+	Ancestors     []string               `protobuf:"bytes,8,rep,name=ancestors,proto3" json:"ancestors,omitempty"` // IDs of the histories that it continues, the parent first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3076,6 +3077,13 @@ func (x *AccessAnswer) GetHistory() string {
 		return x.History
 	}
 	return ""
+}
+
+func (x *AccessAnswer) GetAncestors() []string {
+	if x != nil {
+		return x.Ancestors
+	}
+	return nil
 }
 
 type UserGrant struct {
@@ -3627,7 +3635,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x03 \x01(\fR\brangeEnd\x12\x14\n" +
 	"\x05write\x18\x04 \x01(\bR\x05write\x12\x1c\n" +
-	"\teverybody\x18\x05 \x01(\bR\teverybody\"\xad\x02\n" +
+	"\teverybody\x18\x05 \x01(\bR\teverybody\"\xcb\x02\n" +
 	"\fAccessAnswer\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12'\n" +
 	"\x02by\x18\x02 \x01(\v2\x17.cairn.inspect.v1.GrantR\x02by\x121\n" +
@@ -3636,7 +3644,8 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"user_count\x18\x04 \x01(\x03R\tuserCount\x126\n" +
 	"\breadable\x18\x05 \x03(\v2\x1a.cairn.inspect.v1.IntervalR\breadable\x126\n" +
 	"\bwritable\x18\x06 \x03(\v2\x1a.cairn.inspect.v1.IntervalR\bwritable\x12\x18\n" +
-	"\ahistory\x18\a \x01(\tR\ahistory\"H\n" +
+	"\ahistory\x18\a \x01(\tR\ahistory\x12\x1c\n" +
+	"\tancestors\x18\b \x03(\tR\tancestors\"H\n" +
 	"\tUserGrant\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12'\n" +
 	"\x02by\x18\x02 \x01(\v2\x17.cairn.inspect.v1.GrantR\x02by\"j\n" +

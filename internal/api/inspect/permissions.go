@@ -20,15 +20,19 @@ func (s *Server) Access(
 ) (*inspectpb.AccessAnswer, error) {
 	who, root, err := s.caller(ctx)
 	v, history := s.member.View().Auth, ""
-	if id := s.member.View().History.Name(); id != 0 {
-		history = id.String()
+	var ancestors []string
+	if own := s.member.View().History; own.Name() != 0 {
+		history = own.ID.String()
+		for _, p := range own.Ancestors {
+			ancestors = append(ancestors, p.History.String())
+		}
 	}
 	switch {
 	case err != nil:
 		return nil, err
 	case !v.Enabled:
 		return &inspectpb.AccessAnswer{Allowed: true, Readable: intervals([]wire.Range{{}}),
-			Writable: intervals([]wire.Range{{}}), History: history}, nil
+			Writable: intervals([]wire.Range{{}}), History: history, Ancestors: ancestors}, nil
 	case who.User == "":
 		return nil, wire.ErrUserEmpty
 	case !root && (q.Everybody || q.User != "" && q.User != who.User):
@@ -40,7 +44,8 @@ func (s *Server) Access(
 	}
 	need := auth.Need{Range: r, Write: q.Write}
 	all := v.Users()
-	out := &inspectpb.AccessAnswer{UserCount: int64(len(all)), History: history}
+	out := &inspectpb.AccessAnswer{UserCount: int64(len(all)), History: history,
+		Ancestors: ancestors}
 	if !root {
 		out.UserCount = 0
 	}

@@ -62,7 +62,7 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 		return nil, err
 	}
 	defer plan.Close()
-	if command := pausingCommand(plan, q.At); command != "" {
+	if command := pausingCommand(plan, q.At, q.Seen); command != "" {
 		return nil, status.Error(codes.FailedPrecondition, "nothing was written: the controllers "+
 			"of Kubernetes may delete these objects again. This command can pause them: "+command)
 	}

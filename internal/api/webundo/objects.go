@@ -131,7 +131,7 @@ func decode(_ context.Context, _ *session, q *request) (any, error) {
 
 // pausingCommand returns the command for a plan that needs a pause of the controllers, or "". The
 // console makes no pause: that can take longer than a request may.
-func pausingCommand(plan *undo.Plan, at int64) string {
+func pausingCommand(plan *undo.Plan, at, previewed int64) string {
 	c, _ := plan.Caution()
 	if !c.NeedsPause {
 		return ""
@@ -142,7 +142,7 @@ func pausingCommand(plan *undo.Plan, at int64) string {
 	var lines []string
 	for _, objects := range undo.ByNamespace(c.Lost) {
 		lines = append(lines, fmt.Sprint("cairn kube undo ", kube.Arguments(objects...),
-			c.Root.Flag(), " --at rev:", at))
+			c.Root.Flag(), " --at rev:", at, " --previewed rev:", previewed))
 	}
 	return strings.Join(lines, "; ")
 }

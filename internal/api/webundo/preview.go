@@ -67,7 +67,7 @@ func makePreview(ctx context.Context, s *session, q *request) (any, error) {
 		return nil, err
 	}
 	defer plan.Close()
-	out.Findings, out.Command = findingsOf(plan), pausingCommand(plan, q.At)
+	out.Findings, out.Command = findingsOf(plan), pausingCommand(plan, q.At, s.revision)
 	return out, nil
 }
 

@@ -26,6 +26,8 @@ type File struct {
 	Newest int64
 	// Mismatch says why the file does not fit Options.Target. It is empty if no reason is known.
 	Mismatch string
+	// Foreign is set if the file is known to be from another cluster than Options.Target.
+	Foreign bool
 	// GapWarning is set if the server had lost changes before it wrote the file.
 	GapWarning string
 
@@ -140,7 +142,7 @@ func (f *File) check(ctx context.Context, o Options) (err error) {
 	}
 	if o.Target != nil {
 		origin.revision = f.Newest
-		f.Mismatch = mismatch(origin, o.Target)
+		f.Mismatch, f.Foreign = mismatch(origin, o.Target), isForeign(origin, o.Target)
 	}
 	f.GapWarning, err = f.db.CheckGaps(gaps)
 	return err

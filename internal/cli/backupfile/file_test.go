@@ -202,6 +202,13 @@ func TestABackupOfAnotherClusterIsNoticed(t *testing.T) {
 	backup := origin{history: 1, members: []uint64{1}}
 	require.Empty(t, mismatch(backup, &Cluster{History: 1, Members: []uint64{2}}))
 	require.Contains(t, mismatch(backup, &Cluster{History: 2, Members: []uint64{1}}), "history")
+
+	require.True(t, isForeign(backup, &Cluster{History: 2}))
+	require.False(t, isForeign(backup, &Cluster{History: 1}))
+	require.False(t, isForeign(backup, &Cluster{}), "an etcd")
+	require.False(t, isForeign(origin{}, &Cluster{History: 2}), "a snapshot of etcd")
+	require.False(t, isForeign(backup, &Cluster{History: 2,
+		Ancestors: []string{backup.history.String()}}), "from before a restore")
 }
 
 // Damage is an error of Open if the file has a checksum. Without one, a file that opens gives no

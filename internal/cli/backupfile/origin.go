@@ -13,10 +13,11 @@ import (
 
 // Cluster is what a running cluster tells about itself. A backup has no cluster ID to compare.
 type Cluster struct {
-	Revision int64
-	History  history.ID         // 0 for an etcd
-	Members  []uint64           // nil if they are not known
-	Sample   []*client.KeyValue // some of its keys; the values do not count
+	Revision  int64
+	History   history.ID         // 0 for an etcd
+	Ancestors []string           // the IDs of the histories from which it was restored or forced
+	Members   []uint64           // nil if they are not known
+	Sample    []*client.KeyValue // some of its keys; the values do not count
 }
 
 // origin is what a backup tells about its cluster.
@@ -61,6 +62,13 @@ func (o *origin) observe(r *record) {
 	if sampled := o.sample[r.Key]; sampled != nil {
 		*sampled = keyRevisions{r.CreateRevision, r.ModRevision}
 	}
+}
+
+// isForeign reports whether a backup is certainly another cluster's, which may be a copy of c. Only
+// the IDs of histories prove that: a restore or a replacement changes members and revisions.
+func isForeign(backup origin, c *Cluster) bool {
+	return backup.history != 0 && c.History != 0 && backup.history != c.History &&
+		!slices.Contains(c.Ancestors, backup.history.String())
 }
 
 // mismatch returns a reason to believe that a backup is not from the past of a cluster, or "".

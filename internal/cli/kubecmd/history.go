@@ -205,7 +205,8 @@ func (h *objectHistory) summarize(log past.ChangeLog) {
 	case log.Forks:
 		h.Note("The timelines fork. Add --endpoints to see only the past of one cluster.")
 	case c.Kv != nil:
-		k, flags := h.root.Parse(string(c.Kv.Key)), h.repeat("since", "limit", "all-namespaces")
+		k := h.root.Parse(string(c.Kv.Key))
+		flags := log.Previewed.Flag() + h.repeat("since", "limit", "all-namespaces")
 		if c.Overwrites() && k.HoldsObjects() {
 			flags += " --cascade=false"
 		}

@@ -60,7 +60,8 @@ func (h *objectHistory) printMistakes(ctx context.Context) error {
 		if !m.Began.IsZero() {
 			when = ", at about " + m.Began.UTC().Format(time.DateTime) + " UTC"
 		}
-		h.Say("rev:%d  %s%s. To undo: %s", m.First, words.Shown(describe(m)), when, h.undoOf(m))
+		h.Say("rev:%d  %s%s. To undo: %s", m.First, words.Shown(describe(m)), when,
+			h.undoOf(m, log))
 	}
 	if len(all) == 0 {
 		h.Note("Found nothing to undo in %s.", place)
@@ -72,7 +73,7 @@ func (h *objectHistory) printMistakes(ctx context.Context) error {
 
 // offerWholeMistake follows the advice for the last change, if that was a part of a larger mistake.
 func (h *objectHistory) offerWholeMistake(ctx context.Context) {
-	all, _, err := h.findMistakes(ctx, h.root.Parse(string(h.mistake.Kv.Key)).Namespace)
+	all, log, err := h.findMistakes(ctx, h.root.Parse(string(h.mistake.Kv.Key)).Namespace)
 	if err != nil {
 		h.Note("Warning: that change may be a part of a larger mistake. The search has failed: %v.", err)
 		return
@@ -81,7 +82,7 @@ func (h *objectHistory) offerWholeMistake(ctx context.Context) {
 		isLarger := len(m.Objects) > 1 || m.Release.Name != "" || m.Batched
 		if isLarger && m.Revisions.Has(h.mistake.In.Revision) {
 			h.Note("It is a part of one mistake: %s. To undo it whole: %s", words.Shown(describe(m)),
-				h.undoOf(m))
+				h.undoOf(m, log))
 		}
 	}
 }
@@ -119,14 +120,14 @@ func countKinds(objects []kube.Key) string {
 	return strings.Join(parts, ", ")
 }
 
-func (h *objectHistory) undoOf(m planner.Mistake) string {
+func (h *objectHistory) undoOf(m planner.Mistake, log past.ChangeLog) string {
 	dropped := []string{"since", "limit", "all-namespaces"}
 	if m.Batched {
 		return past.RevertLine(h.root.Span(), m.Revisions,
 			h.repeat(append(dropped, "etcd-prefix")...)+h.node.flagText())
 	}
 
-	flags := fmt.Sprint(" --at rev:", m.First-1, h.repeat(dropped...))
+	flags := fmt.Sprint(" --at rev:", m.First-1, log.Previewed.Flag(), h.repeat(dropped...))
 	if m.Kind == planner.Overwrite && slices.ContainsFunc(m.Objects, kube.Key.HoldsObjects) {
 		flags += " --cascade=false"
 	}

@@ -87,7 +87,7 @@ func takeEncryptedValue(t *testing.T, key, backup string) {
 	second := startCluster(t, kube.DefaultRoot)
 	second.Put(0, key+"-other", encryptedValue)
 	// As after a restore: the store is another one, and Kubernetes is the same.
-	require.Contains(t, second.apply("kube undo secret/db -n shop"+backup), "may be from another")
+	require.Contains(t, second.apply("kube undo secret/db -n shop"+backup), "is from another")
 	require.Contains(t, second.All(), key)
 
 	second.remove("secrets/shop/db")

@@ -244,15 +244,21 @@ func TestAnOwnedNamespaceDoesNotComeBackEmptyInSilence(t *testing.T) {
 	}
 }
 
-func TestAnEncryptedObjectMayBeANewOne(t *testing.T) {
+func TestAnEncryptedObjectThatWasCreatedAgainStays(t *testing.T) {
 	c := startCluster(t, kube.DefaultRoot)
 	const key = "/registry/secrets/shop/a"
-	line := "kube undo secret/a -n shop --at " + c.Put(0, key, encryptedValue)
+	c.Put(0, key, encryptedValue)
+	backup := c.backup()
 	c.Put(0, key, encryptedValue+"2")
-	require.NotContains(t, c.OK(line), "may be a new object")
+	require.Contains(t, c.OK("kube undo secret/a -n shop"+backup), "~ secrets/a in shop")
 	c.remove("secrets/shop/a")
 	c.Put(0, key, encryptedValue+"3")
-	require.Contains(t, c.OK(line), "may be a new object")
+	for _, source := range []string{" --at rev:4", backup} {
+		require.Contains(t, c.OK("kube undo secret/a -n shop --yes"+source), "--changed resets")
+		require.Equal(t, encryptedValue+"3", c.All()[key])
+	}
+	c.apply("kube undo secret/a -n shop --changed" + backup)
+	require.Equal(t, encryptedValue, c.All()[key])
 }
 
 func TestAHalfDoneRolloutKeepsItsRevisions(t *testing.T) {

@@ -90,6 +90,9 @@ func (o *OldKeys) BackupAdvice() string { return "\n" + backupAdvice + o.BackupL
 // LooksForeign reports whether there is an open backup that does not fit the cluster.
 func (b *Backup) LooksForeign() bool { return b != nil && b.file.Mismatch != "" }
 
+// IsForeign reports whether there is an open backup that is known to be another cluster's.
+func (b *Backup) IsForeign() bool { return b != nil && b.file.Foreign }
+
 // adviseBackup is for a user who has found nothing, because a compaction has removed it.
 func (h *history) adviseBackup() {
 	flags := h.undoFlags
@@ -135,7 +138,10 @@ func (b *Backup) open(ctx context.Context, a *command.App, target *backupfile.Cl
 	if b.file.GapWarning != "" {
 		a.Note("%s", b.file.GapWarning)
 	}
-	if b.file.Mismatch != "" {
+	if b.file.Foreign {
+		a.Note("Warning: this backup is from another cluster: %s. Check --backup and --endpoints.",
+			b.file.Mismatch)
+	} else if b.file.Mismatch != "" {
 		a.Note("Warning: this backup may be from another cluster, or from before a restore: %s. "+
 			"Check --backup and --endpoints.", b.file.Mismatch)
 	}
@@ -192,6 +198,11 @@ func (o *OldKeys) describeTarget(
 	}
 	target := &backupfile.Cluster{Revision: identity.Revision, History: identity.History,
 		Sample: sample.Get().Kvs}
+	access, err := o.Access(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	target.Ancestors = access.GetAncestors()
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout())
 	defer cancel()
 	if list, err := c.MemberList(ctx); err == nil { // not each user may ask

@@ -85,6 +85,7 @@ type history struct {
 	quiet       bool // no notes
 	sink        func(Change) error
 	gone        *archive.GoneError // set if the cluster lacks the oldest changes
+	previewed   Previewed          // the last revision that the cluster had
 	exists      bool               // the key of the last change is there, and is not being deleted
 	// noUndo, if set, takes the place of the command that undoes the last deletion.
 	noUndo string

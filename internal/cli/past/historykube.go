@@ -83,16 +83,17 @@ func (h *history) objectAdvice() string {
 	d := h.deletion
 	k := d.Root.Parse(d.Key)
 	_, custom := k.Definition()
+	flags := h.pinnedFlags()
 	switch {
 	case k.IsNamespace() && kube.ValidNamespace(k.Name):
-		return NamespaceLine(d.Root, []string{k.Name}, h.backup.MomentFlag(d.Began-1)+h.undoFlags)
+		return NamespaceLine(d.Root, []string{k.Name}, h.backup.MomentFlag(d.Began-1)+flags)
 	case custom || k.Folder == kube.Definitions: // no built-in controller makes their objects anew
-		return UndoLine(d.Key, d.Began-1, " --cascade"+h.undoFlags)
+		return UndoLine(d.Key, d.Began-1, " --cascade"+flags)
 	case d.Unfinished:
-		return UndoLine(d.Key, d.Began-1, " --exact --changed"+h.undoFlags)
+		return UndoLine(d.Key, d.Began-1, " --exact --changed"+flags)
 	}
 	// The prefix would bring back what others have deleted since it began.
-	return UndoLine(d.Key, d.Began-1, " --exact"+h.undoFlags)
+	return UndoLine(d.Key, d.Began-1, " --exact"+flags)
 }
 
 // IsObject reports whether people read a value best as the YAML of an object of Kubernetes. That is

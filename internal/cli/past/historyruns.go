@@ -78,7 +78,7 @@ func (h *history) offerObject() {
 	h.runs.JoinUntimed = true
 	for _, run := range h.runs.Runs(undo.Deletion, 1) {
 		if run.Release.Name != "" && run.Last >= d.Began {
-			flags := fmt.Sprint(run.Root.Flag(), " --at rev:", run.First-1, h.undoFlags)
+			flags := fmt.Sprint(run.Root.Flag(), " --at rev:", run.First-1, h.pinnedFlags())
 			h.Note("The last deletion is a helm uninstall of %s.", words.Shown(run.Release.Name))
 			h.Note("To undo the last deletion: %s",
 				ObjectLine("undo", []kube.Key{run.Root.Parse(run.Key)}, flags))
@@ -143,16 +143,17 @@ func (h *history) describeRun(run undo.Run) string {
 	return text
 }
 
+// pinnedFlags are for an undo to a moment, which must not cover changes that the list lacks.
+func (h *history) pinnedFlags() string { return h.previewed.Flag() + h.undoFlags }
+
 func (h *history) commandFor(run undo.Run) string {
 	flags := h.undoFlags + h.PatternFlags()
 	if h.Exact {
 		flags = " --exact" + flags
 	}
-	switch {
-	case h.Namespaces != nil:
-		return NamespaceLine(h.Root(), h.Namespaces, fmt.Sprint(" --at rev:", run.First-1, flags))
-	case run.Alone:
-		return UndoLine(h.Prefix, run.First-1, flags)
+	if h.Namespaces != nil {
+		return NamespaceLine(h.Root(), h.Namespaces,
+			fmt.Sprint(" --at rev:", run.First-1, h.previewed.Flag(), flags))
 	}
 	return RevertLine(h.Prefix, run.Revisions, flags)
 }

@@ -83,6 +83,7 @@ func (h *history) readCluster(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
+	h.previewed = Previewed(to)
 	past, err := dialPast(h.App, c)
 	if err != nil {
 		return err

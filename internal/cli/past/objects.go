@@ -99,6 +99,8 @@ type ChangeLog struct {
 	Compacted int64
 	// Forks is set if the changes may come from several clusters.
 	Forks bool
+	// Previewed is set if the changes come from the cluster itself.
+	Previewed Previewed
 }
 
 // EachChange visits the changes of the prefix after a moment, each once, and in order.
@@ -123,6 +125,7 @@ func (o *OldKeys) EachChange(
 		return log, nil
 	}
 	err = h.readCluster(ctx, c)
+	log.Previewed = h.previewed
 	if h.gone != nil {
 		log.Compacted = h.gone.Oldest
 	}

@@ -18,7 +18,7 @@ import (
 // like flags.
 func RepeatedFlags(cmd *cobra.Command, except ...string) string {
 	flags := layout.GivenFlags(cmd.Flags(), append(except, "user", "password", "auth-jwt-token",
-		"include", "exclude", "namespace")...)
+		"include", "exclude", "namespace", PreviewedFlag, ForeignBackupFlag)...)
 	if user := cmd.Flag("user"); user.Changed {
 		name := user.Value.String()
 		if !cmd.Flag("password").Changed {
@@ -33,6 +33,7 @@ func RepeatedFlags(cmd *cobra.Command, except ...string) string {
 }
 
 // UndoLine returns an undo for the user to paste. A revision, unlike "10m", means the same later.
+// But the undo covers all changes up to its own start, unless the flags have Previewed.Flag.
 func UndoLine(key string, revision int64, flags string) string {
 	return undoLine(key, fmt.Sprint(" --at rev:", revision, flags))
 }

@@ -36,6 +36,8 @@ type target struct {
 
 	overwritten bool // the moment is that before an overwrite, and not before a deletion
 	isRelease   bool // it stands for a whole release of Helm
+
+	deletedAtPreview bool // it was gone or Terminating at --previewed
 }
 
 func (t *target) String() string {
@@ -161,7 +163,7 @@ func (n *objectUndo) findMoment(ctx context.Context, t *target) error {
 	own.Exact = true
 	gone, err := own.Search(ctx, n.client, func(c past.Change) error {
 		encrypted = encrypted || kube.IsEncrypted(c.Previous.GetValue())
-		if s, ok := startOf(c); ok {
+		if s, ok := startOf(c); ok && !n.isAfterPreview(c) {
 			began = s
 		}
 		return nil

@@ -81,7 +81,7 @@ func (n *objectUndo) collectOverwritten(ctx context.Context, t *target) (done bo
 			return nil
 		case kube.Decode(old.Value).Deleting && intent.CanCancelDeletion(t.key, now.Value):
 			old.Value = kube.Decode(now.Value).WithoutDeletion().Value()
-		case !n.named.resets(t.key, old.Value, now.Value):
+		case !n.named.resets(t.key, old, now):
 			return nil
 		}
 		done, t.value, t.Revision = true, old.Value, own.Revision

@@ -32,9 +32,6 @@ func (u *undo) warnOfNewerState(ctx context.Context, c *client.Client) {
 		return
 	}
 	line := past.RevertLine(u.Prefix, run.Revisions, u.clusterFlags)
-	if run.Alone {
-		line = past.UndoLine(u.Prefix, run.First-1, u.clusterFlags)
-	}
 	u.Note("Warning: the cluster's own history has a newer state of these keys, %s after the "+
 		"file. To take that one: %s", words.Counted(run.Last-1-u.Revision, "revision"), line)
 }
@@ -74,7 +71,7 @@ const noV2 = "Undo does not cover keys of the v2 API. Only a restore brings them
 
 // hintAtPlan follows the summary of a plan with writes.
 func (u *undo) hintAtPlan(ctx context.Context, c *client.Client) {
-	if u.revisions == nil && u.takesLongerKeys(ctx, c) {
+	if u.revisionList == nil && u.takesLongerKeys(ctx, c) {
 		u.Note("Warning: %s is a whole key, and the plan has keys that only begin with it. "+
 			"To leave those out, add --exact.", words.Shown(u.Prefix))
 	}

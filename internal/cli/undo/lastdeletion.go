@@ -15,9 +15,8 @@ func (u *undo) runOnLastDeletion(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	u.At, u.foundMoment = archive.At{Revision: deletion.First - 1}, true
-	if !deletion.Alone { // the moment would also bring back what others have deleted since
-		u.revisions, u.deleteCreated = deletion.Revisions, true
-	}
+	// The moment alone would also bring back what others delete later.
+	u.revisions, u.deleteCreated = deletion.Revisions, true
 	return u.run(ctx, c)
 }
 

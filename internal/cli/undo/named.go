@@ -35,6 +35,7 @@ type NamedUndo struct {
 	// OnK3s is set if the store is that of a node of k3s.
 	OnK3s bool
 
+	consent
 	yes          bool
 	pause        bool
 	resetChanged bool
@@ -54,6 +55,7 @@ func (e NoTargetError) Error() string { return e.error.Error() + e.LastLine }
 
 // AddFlags adds the flags that choose what the undo writes.
 func (r *NamedUndo) AddFlags(f *pflag.FlagSet) {
+	r.addFlags(f)
 	f.BoolVar(&r.yes, "yes", false, "write the changes")
 	f.BoolVar(&r.pause, "pause-controllers", false,
 		"pause kube-controller-manager for the whole cluster, if the preview asks for that")
@@ -75,7 +77,7 @@ func (r *NamedUndo) Run(ctx context.Context, cmd *cobra.Command, c *client.Clien
 	choices := []string{"at", "yes", "pause-controllers", "all-namespaces", "changed", "list",
 		"cascade"}
 	u := &undo{OldKeys: r.Source, ats: r.Moments, cascade: true, yes: r.yes, pause: r.pause,
-		resetChanged: r.resetChanged, listAll: r.listAll, flags: flags(),
+		consent: r.consent, resetChanged: r.resetChanged, listAll: r.listAll, flags: flags(),
 		clusterFlags: flags(sources...), connection: r.Repeat(choices...),
 		replanned: true} // showDiffs lists the objects, in place of their keys
 	u.reverseFlags = r.Repeat(slices.Concat(sources, choices, []string{"etcd-prefix"})...) +
@@ -106,9 +108,11 @@ func (n *objectUndo) lastMistakes(
 	own := source.Below(n.root.Of(k))
 	own.Exact = true
 	m.gone, err = own.Search(ctx, n.client, func(c past.Change) error {
-		if c.BeginsDeletion() {
+		switch {
+		case n.isAfterPreview(c):
+		case c.BeginsDeletion():
 			m.last, m.deletion = c, c
-		} else if c.Overwrites() {
+		case c.Overwrites():
 			m.last = c
 		}
 		return nil
@@ -190,13 +194,16 @@ func (n *objectUndo) findNamedMoment(ctx context.Context, t *target) error {
 func (r *NamedUndo) onlyNamed() bool { return r != nil && r.cascadeGiven && !r.cascade }
 
 // resets reports whether a named object has been overwritten, so that it needs no --changed.
-func (r *NamedUndo) resets(k kube.Key, then, now []byte) bool {
+func (r *NamedUndo) resets(k kube.Key, then, now *client.KeyValue) bool {
 	if r == nil || !slices.Contains(r.Objects, k) || now == nil {
 		return false
 	}
-	was, is := kube.Decode(then), kube.Decode(now)
+	was, is := kube.Decode(then.Value), kube.Decode(now.Value)
+	if is.UID == "" && now.CreateRevision != then.CreateRevision {
+		return false // encryption hides the UID, and the key was deleted and created again
+	}
 	return was.UID == is.UID && !is.Deleting && (is.Kind != "" || !k.HoldsObjects()) &&
-		!intent.SameContent(then, now)
+		!intent.SameContent(then.Value, now.Value)
 }
 
 // showDiffs prints the plan. Without --list, the many objects that come back with a named one get

@@ -140,7 +140,7 @@ func TestUndoNamesTheKeysThatAreGoneAgain(t *testing.T) {
 	err := u.run(t.Context(), m.Client)
 	require.ErrorContains(t, err, "wrote 2 keys, but another program has deleted 1 key")
 	require.Contains(t, stderr.String(), "missing: b\n")
-	require.Contains(t, m.OK(adviceIn(err.Error())), "Done: 1 key.")
+	require.Contains(t, m.OK(undoIn(t, m.OK(adviceIn(err.Error())))), "Done: 1 key.")
 }
 
 // adviceIn returns the undo in a message.

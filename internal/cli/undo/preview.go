@@ -17,6 +17,7 @@ var leaseNotes = map[planner.Reason]string{
 	planner.Lock:     "Left alone: %s belongs to a lock or an election.",
 	planner.Instance: "Left alone: %s registers an instance of a service.",
 	planner.Leased:   "Left alone: %s has got a lease since, so a program owns it.",
+	planner.Released: "Left alone: %s had a lease, and its owner may have let it go.",
 }
 
 // show counts a decision of the planner, and prints it.
@@ -38,7 +39,7 @@ func (u *undo) show(s planner.Step) error {
 		} else {
 			u.found.changed++
 		}
-	case planner.Lock, planner.Instance, planner.Leased:
+	case planner.Lock, planner.Instance, planner.Leased, planner.Released:
 		u.found.owned++
 		u.noteLease(leaseNotes[s.Left], s.Key)
 	}
@@ -67,7 +68,8 @@ func (u *undo) showWrite(s planner.Step) {
 	case s.Action == planner.Reset && s.Lease != s.Old.Lease:
 		u.noteLease("Warning: %s keeps its present lease, and expires with it.", s.Key)
 	case s.Action == planner.BringBack && s.Lease != 0 && !kube.IsStored(s.Old.Value):
-		u.noteLease("Warning: %s comes back with its lease. If it is a lock, it is held again.", s.Key)
+		u.noteLease("Warning: %s comes back with its lease. A lock is then held again, and an "+
+			"instance is registered again.", s.Key)
 	}
 }
 

@@ -92,7 +92,7 @@ func TestARunHasOneUserOfTheAuditLog(t *testing.T) {
 		"user grant-role ann root", "auth enable", "del a --user root:r", "del b --user ann:a"} {
 		m.OK(line)
 	}
-	require.Regexp(t, "The last deletion: 1 key in 1 request by ann, .* UTC.\n.* --at rev:3 ",
+	require.Regexp(t, "The last deletion: 1 key in 1 request by ann, .* UTC.\n.* --revisions 4 ",
 		m.OK("history '' --prefix --user root:r"))
 }
 

@@ -27,6 +27,7 @@ const previewLines = 20
 // undo is one run of `cairn undo`.
 type undo struct {
 	past.OldKeys
+	consent
 	flags         string          // for a command that repeats this one
 	connection    string          // the part of them that any undo takes
 	moments       layout.Repeated // the values of --at
@@ -34,7 +35,7 @@ type undo struct {
 	foundMoment   bool            // the user has named none, so a later run may find another
 	cascade       bool
 	replanned     bool   // the user has seen a preview
-	previewLine   string // the same undo without --yes
+	previewLine   string // a new preview of the same moment, which shows what is still missing
 	pause         bool
 	yes           bool
 	listAll       bool
@@ -49,6 +50,7 @@ type undo struct {
 	momentOf      func(kube.Key) int64 // set if each target has its own revision
 
 	plan     *planner.Plan
+	seen     *planner.Preview // set with --previewed, while a plan is made
 	progress *command.Progress
 	found    differences
 	reported []string // findings
@@ -63,7 +65,7 @@ type differences struct {
 	expired int64 // deleted or changed, and the old lease has ended
 	objects int64 // of Kubernetes, among the writes
 
-	later      int64 // changed after --revisions
+	later      int64 // changed after --revisions or --previewed
 	owned      int64 // by running programs, and left alone
 	leaseNotes int64 // lines about keys with a lease
 
@@ -86,8 +88,11 @@ the cluster can be those of cairn or of etcd.
 
 Each write checks that nobody has changed the key meanwhile. A key whose lease has
 ended does not come back. Older keys are written first, and all are read again at the
-end. A large undo is not atomic, and can be run again. The keys of locks, elections and
-registered services are left alone, unless --exact or --include names them.
+end. A large undo is not atomic, and can be run again. The keys of locks and elections
+are left alone, unless --exact or --include names them. So is a key with a lease that
+its owner may have let go.
+
+The command that a preview prints writes only what the preview has shown.
 
 In place of --at, --revisions takes back only what some revisions have done. All other
 writes stay.
@@ -160,6 +165,7 @@ leaves out the objects that would destroy data or break the cluster, and names t
 	f.BoolVar(&u.pause, "pause-controllers", false,
 		"with --namespace or --cascade: pause kube-controller-manager, for the whole cluster")
 	u.AddFlags(f)
+	u.addFlags(f)
 	u.Archive.Add(f)
 	past.AddBackupFlag(f)
 	return cmd
@@ -205,7 +211,7 @@ func (u *undo) begin(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	choice := planner.Choice{Range: u.Range(), Changed: u.resetChanged, Created: u.deleteCreated,
-		Named: u.Names, Revisions: u.revisions, Values: u.values}
+		Named: u.Names, Revisions: u.revisions, Preview: u.seen, Values: u.values}
 	u.found, u.progress = differences{}, u.NewProgress("comparing: %s keys")
 	u.plan = planner.NewPlan(cluster, source{&u.OldKeys, c, u.sourceFlags, u.momentOf}, choice,
 		u.show)
@@ -237,11 +243,13 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		return fmt.Errorf("the cluster has not reached revision %d. `cairn history` shows its "+
 			"revisions", u.revisions.Last())
 	}
+	u.seen = u.openPreview(ctx, c, u.Selection)
 	if err := u.begin(ctx, c); err != nil {
 		return err
 	}
 	defer u.close()
 	err = u.plan.Compare(ctx)
+	u.seen.Close()
 	u.progress.Clear()
 	if err != nil {
 		return bulk.NothingWritten(err)
@@ -254,9 +262,14 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		return u.incomplete()
 	}
 	u.hintAtPlan(ctx, c)
-	u.previewLine, u.plan.Writes.Again = u.commandWith(""), u.commandWith(" --yes")
+	toWrite := u.flagsToWrite(latest)
+	u.previewLine = past.UndoLine(u.Prefix, u.Revision, u.flags)
+	u.plan.Writes.Again = u.commandWith(toWrite)
+	if err := u.checkOrigin(latest, u.plan.Writes.Again); err != nil {
+		return err
+	}
 	if !u.yes {
-		if u.At.Revision > 0 && !u.foundMoment {
+		if toWrite == " --yes" && !u.foundMoment {
 			u.Say("Nothing was written. Add --yes to do it.")
 		} else {
 			u.Say("Nothing was written. To do it: %s", u.plan.Writes.Again)
@@ -306,6 +319,14 @@ func (u *undo) countObject(kube.Root, kube.Key, bulk.Write) { u.found.objects++ 
 // byKind reports whether the undo is one of whole objects, whose preview counts them by kind.
 func (u *undo) byKind() bool { return u.Namespaces != nil || u.cascade }
 
+// laterWords describes the keys of differences.later.
+func (u *undo) laterWords() string {
+	if u.revisions == nil {
+		return "changed after the preview"
+	}
+	return "written again later"
+}
+
 func (u *undo) summarize(keys int64) {
 	if more := u.plan.Writes.Count - previewLines; more > 0 && !u.listAll {
 		u.Say("  ... %s more (--list shows all)", humanize.Comma(more))
@@ -322,7 +343,7 @@ func (u *undo) summarize(keys int64) {
 		{u.found.reset, true, "to reset", ""},
 		{u.found.changed, false, "", "changed since (--changed resets them)"},
 		{u.found.created, u.deleteCreated, "to delete", "created since (--created deletes them)"},
-		{u.found.later, false, "", "written again later"},
+		{u.found.later, false, "", u.laterWords()},
 		{u.found.owned, false, "", "of running programs"},
 	} {
 		if kind.keys > 0 && kind.wanted {

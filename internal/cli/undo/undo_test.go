@@ -29,10 +29,11 @@ func TestUndoChangesOnlyWhatIsAskedFor(t *testing.T) {
 2 keys to bring back.
 Left alone: 1 whose lease has ended, 1 changed since (--changed resets them), `+
 		`1 created since (--created deletes them).
-Nothing was written. Add --yes to do it.
-Warning: a/leader comes back with its lease. If it is a lock, it is held again.
+Nothing was written. To do it: cairn undo a/ --at rev:4 --previewed rev:6 --yes
 Left alone: the lease of a/lock has ended.
-`, m.OK(undo))
+Warning: a/leader comes back with its lease. A lock is then held again, and an instance is `+
+		`registered again.
+`, regexp.MustCompile(` --command-timeout.* --endpoints \S+`).ReplaceAllString(m.OK(undo), ""))
 	require.Equal(t, want, m.All())
 
 	require.Contains(t, m.OK(undo+" --yes"), "Done: 2 keys.")
@@ -80,7 +81,7 @@ func TestHistoryFindsTheRevision(t *testing.T) {
 	const head = "TIME (UTC)             REVISION  USER        CHANGE\n"
 	const deletion = "4  -           deleted 3 keys: a/1 ... a/3\n"
 	hint := "The last deletion: 3 keys in 1 request, from revision 4.\n"
-	hint += fmt.Sprintf("To undo the last deletion: cairn undo a/ --at rev:3 --command-timeout %v "+
+	hint += fmt.Sprintf("To undo the last deletion: cairn undo a/ --revisions 4 --command-timeout %v "+
 		"--dial-timeout %[1]v --endpoints %s\n", testtime.Patience, m.Endpoints()[0])
 	require.Equal(t, head+`2  -           put a/1, 3 B
     a/1 = x\n\x1b

@@ -28,11 +28,11 @@ func (u *undo) check(
 		return fmt.Errorf("%s, but could not check the result: %w", wrote, err)
 	case unsure != "":
 		return fmt.Errorf("%s, but some encrypted ones have changed meanwhile, and may still be "+
-			"Terminating. To reset them: %s --changed%s", wrote, u.plan.Writes.Again, unsure)
+			"Terminating. To reset them: %s --changed%s", wrote, u.previewLine, unsure)
 	case missing > 0:
 		return fmt.Errorf("%s, but another program has deleted %s again. If it should not have, "+
 			"stop it, and repeat the undo: %s", wrote, words.Counted(missing, noun),
-			u.plan.Writes.Again)
+			u.previewLine)
 	}
 	return nil
 }

@@ -72,11 +72,18 @@ func (n *objectUndo) run(ctx context.Context) error {
 		return bulk.NothingWritten(err)
 	}
 	needsPause := u.plan.NeedsPause()
+	again := n.lineToWrite()
+	if u.pause {
+		again += " --pause-controllers"
+	}
+	if err := u.checkOrigin(n.began, again); err != nil {
+		return err
+	}
 	if !u.yes && needsPause {
 		u.Say("Nothing was written. %s", howToStop)
 		return nil
 	} else if !u.yes {
-		u.Say("Nothing was written. To do it: %s", n.line(" --yes"))
+		u.Say("Nothing was written. To do it: %s", n.lineToWrite())
 		return nil
 	}
 	if err := u.plan.Writes.CheckLargest(ctx); err != nil {
@@ -92,10 +99,7 @@ func (n *objectUndo) run(ctx context.Context) error {
 			return bulk.NothingWritten(fmt.Errorf("the deletion has gone on. %s", howToStop))
 		}
 		u.report()
-		u.plan.Writes.Again = n.line(" --yes")
-		if u.pause {
-			u.plan.Writes.Again += " --pause-controllers"
-		}
+		u.plan.Writes.Again = again
 		done, err = u.plan.Apply(ctx)
 		return err
 	}
@@ -134,15 +138,15 @@ const stopControllersOfK3s = "Kubernetes deletes restored objects again while it
 func (n *objectUndo) adviceForPause(ctx context.Context) (string, error) {
 	isK3s, err := planner.PauseEndsStore(ctx, n.client, n.root)
 	if !isK3s && (n.named == nil || !n.named.OnK3s) {
-		return stopControllers + "\n  " + n.line(" --yes --pause-controllers"), err
+		return stopControllers + "\n  " + n.lineToWrite() + " --pause-controllers", err
 	}
 
-	advice := stopControllersOfK3s + "\n  " + n.line(" --yes")
+	advice := stopControllersOfK3s + "\n  " + n.lineToWrite()
 	switch {
 	case !n.pause:
 		return advice, nil
 	case !n.plan.NeedsPause():
-		advice = "This undo needs no pause: " + n.line(" --yes")
+		advice = "This undo needs no pause: " + n.lineToWrite()
 	}
 	return "", errors.New("--pause-controllers does not work with k3s. " + advice)
 }
@@ -161,6 +165,9 @@ func (n *objectUndo) line(flags string) string {
 	}
 	return n.lineFor(keys, moments+n.flags+flags)
 }
+
+// lineToWrite returns the command that writes the previewed plan.
+func (n *objectUndo) lineToWrite() string { return n.line(n.flagsToWrite(n.began)) }
 
 // lineFor returns an undo of some targets, in the form that the user has chosen.
 func (n *objectUndo) lineFor(targets []kube.Key, flags string) string {
@@ -185,7 +192,9 @@ func (n *objectUndo) lineForOther(k kube.Key, revision int64, flag string) strin
 }
 
 func (n *objectUndo) preview(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{n.findTargets, n.readOld, n.makePlan} {
+	for _, step := range []func(context.Context) error{
+		n.findTargets, n.readOld, n.findUnfinishedDeletions, n.makePlan,
+	} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -222,6 +231,9 @@ func (n *objectUndo) preview(ctx context.Context) error {
 	if n.found.changed > 0 {
 		n.Say("Left alone: %s changed or created again since (--changed resets them).",
 			words.Counted(n.found.changed, "object"))
+	}
+	if n.found.later > 0 {
+		n.Say("Left alone: %s changed after the preview.", words.Counted(n.found.later, "object"))
 	}
 	n.report()
 	for _, t := range n.targets {
@@ -291,6 +303,8 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	r.ReusePast(n.review)
 	n.review = r
 	n.unremovable = map[kube.Key]bool{}
+	n.seen = n.openPreview(ctx, n.client, n.folders...)
+	defer n.seen.Close()
 	old := n.objects.Old.Keys()
 	err = bulk.JoinKeys(old, n.present(ctx), func(then, now *client.KeyValue) error {
 		if then != nil {
@@ -354,7 +368,7 @@ func (n *objectUndo) noteHidden(r *planner.Review) {
 func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue) error {
 	k := n.root.Parse(string(then.Key))
 	was, is := kube.Decode(then.Value), kube.Decode(now.GetValue())
-	overwritten := n.named.resets(k, then.Value, now.GetValue())
+	overwritten := n.named.resets(k, then, now)
 	if intent.SameContent(then.Value, now.GetValue()) {
 		return nil // the present status is the better one
 	}
@@ -383,9 +397,13 @@ func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue
 		r.Keep(then, now)
 		return nil
 	}
-	if overwritten && kube.IsEncrypted(now.Value) && now.CreateRevision != then.CreateRevision {
-		r.Note(k, []checks.Finding{{Text: checks.Subject + ": deleted and written again since. " +
-			"It is encrypted, so it may be a new object, which an undo replaces"}})
+	later, err := n.changedSincePreview(then, now, now == nil || is.Deleting)
+	if err != nil {
+		return err
+	}
+	if later {
+		n.found.later++
+		return nil
 	}
 	w := bulk.Restoring(then)
 	w.Seen = now.GetModRevision()

@@ -234,6 +234,6 @@ func TestUndoDoubtsAnEncryptedObjectThatChangesMeanwhile(t *testing.T) {
 		})
 	err := u.runObjects(t.Context(), m.Client)
 	require.ErrorContains(t, err, "may still be Terminating")
-	require.Contains(t, m.OK(adviceIn(err.Error())), "Done: 1 object.")
+	require.Contains(t, m.OK(undoIn(t, m.OK(adviceIn(err.Error())))), "Done: 1 object.")
 	require.Equal(t, want, m.All())
 }

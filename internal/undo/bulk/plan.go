@@ -26,6 +26,8 @@ type Write struct {
 	// Created is the revision that has created the key. Older keys are written first.
 	Created int64
 	MayEnd  bool // it is no failure if the key is gone afterwards
+	// Harmless marks a past change that does not keep an earlier one from being taken back.
+	Harmless bool
 	// Needs is a key that the plan writes earlier. A conflict of that one counts for this one, too.
 	Needs string
 }

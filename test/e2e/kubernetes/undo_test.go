@@ -126,7 +126,8 @@ func (s *site) followGuide(ns string) (out string) {
 	out += s.shell("cairn history /registry/ --prefix --no-noise --since 5m --limit 10")
 	out += s.shell("cairn top --namespaces --once")
 	require.Contains(s.t, out, "(Namespace "+ns+": deletion began)")
-	require.Contains(s.t, out, "To undo the last deletion: cairn undo --namespace "+ns+"\n")
+	require.Contains(s.t, out, "To undo the last deletion: cairn undo --namespace "+ns+
+		" --previewed rev:")
 	require.Regexp(s.t, `(?m)^ `+ns+` +\d{3} `, out, "top")
 	require.NotContains(s.t, out, "/registry/leases/")
 	return out
