@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { load } from "./load.mjs";
 
-const { readExport } = await load("pages/exportfile.ts");
+const { exportLines, readExport } = await load("pages/exportfile.ts");
 const pairs = [
   { key: "YQ==", value: "AP8=" },
   { key: "Yg==", value: "" },
@@ -27,7 +27,19 @@ test("a wrong line is named", () => {
 
 test("dumps are read, but not a cut one or plain text", () => {
   const dump = (n) => readFileSync(new URL(`../../internal/cli/dump/testdata/dump${n}.jsonl`, import.meta.url));
-  assert.deepEqual(readExport(dump(2)), readExport(dump(1)));
+  assert.deepEqual(readExport(dump(2)), readExport(dump(1)).toSpliced(3, 1), "without the lock");
   assert.throws(() => readExport(dump(2).subarray(0, dump(2).indexOf("\n"))), /last line/);
   assert.throws(() => readExport(Buffer.from('{"key":"/app/tls","value":"true"}')), /plain text/);
+});
+
+test("an export marks its ends, its encoding and its leases", () => {
+  const lines = exportLines([
+    { key: "YQ==", lease: "7" },
+    { key: "Yg==", value: "true" },
+  ]);
+  assert.deepEqual(lines, [
+    '{"key":"YQ==","value":"","lease":"7","base64":true,"dump_begin":2}\n',
+    '{"key":"Yg==","value":"true","base64":true,"dump_end":true}\n',
+  ]);
+  assert.deepEqual(readExport(Buffer.from(lines.join(""))), [{ key: "Yg==", value: "true" }]);
 });

@@ -1,17 +1,29 @@
-// Reads a file of the export, or of `cairn dump`: one JSON object per line, with key and value in base64.
+// The file of the export, and of `cairn dump`: see docs/format/dump.md.
 import { t } from "../texts/texts.ts";
+import type { KeyValue } from "../types.ts";
 
 export interface Pair {
   key: string;
   value: string;
 }
 
-/** readExport checks all lines. It accepts the file as editors and PowerShell save it. */
+/** exportLines marks the encoding and the leases, so that `cairn load` knows both. */
+export const exportLines = (kvs: KeyValue[]): string[] =>
+  kvs.map(({ key, value = "", lease }, i) => {
+    const marks = { dump_begin: i === 0 ? 2 : undefined, dump_end: i === kvs.length - 1 || undefined };
+    return `${JSON.stringify({ key, value, lease, base64: true, ...marks })}\n`;
+  });
+
+/**
+ * readExport checks all lines. It accepts the file as editors and PowerShell save it.
+ * It leaves out the keys that had a lease: a copy would never expire.
+ */
 export function readExport(bytes: Uint8Array): Pair[] {
   const encoding = bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8";
   const lines = new TextDecoder(encoding).decode(bytes).split(/\r\n|\r|\n/);
   const pairs = new Map<string, Pair>(); // a transaction must not write a key twice
   let unended = 0; // dumps without their last line: see docs/format/dump.md
+  let leased = 0;
   let typedLine = 0;
   let binary = false; // then a text may look typed by chance
   for (const [i, line] of lines.entries()) {
@@ -25,11 +37,12 @@ export function readExport(bytes: Uint8Array): Pair[] {
       if (typedWords.test(text)) typedLine ||= i + 1;
       else binary = true;
     }
-    if (!pairs.has(key)) pairs.set(key, { key, value });
+    if (record.lease) leased++;
+    else if (!pairs.has(key)) pairs.set(key, { key, value });
   }
   if (unended !== 0) throw new Error(t.cutDump);
   if (typedLine && !binary) throw new Error(t.plainExportLine(typedLine));
-  if (pairs.size === 0) throw new Error(t.notAnExport);
+  if (pairs.size + leased === 0) throw new Error(t.notAnExport);
   return [...pairs.values()];
 }
 

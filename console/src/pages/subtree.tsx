@@ -12,7 +12,7 @@ import { change, go } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { KeyValue, KeysPage, Row, WatchersPage } from "../types.ts";
 import { download } from "../value/view.tsx";
-import { readExport } from "./exportfile.ts";
+import { exportLines, readExport } from "./exportfile.ts";
 import { inSteps, unmade } from "./steps.ts";
 import { valuesOf } from "./values.ts";
 
@@ -40,16 +40,12 @@ export function subtreeActions(prefix: Bytes, keys: number): Action[] {
   ];
 }
 
-/** The file has one JSON object per line, with key and value in base64. */
 async function exportKeys(prefix: Bytes): Promise<void> {
-  const parts: string[] = [];
-  let keys = 0;
-  for await (const kvs of valuesOf(prefix)) {
-    parts.push(kvs.map((kv) => `${JSON.stringify({ key: kv.key, value: kv.value ?? "" })}\n`).join(""));
-    keys += kvs.length;
-  }
-  download(parts, "keys.jsonl");
-  tell(t.exported(count(keys)));
+  const pages: KeyValue[][] = [];
+  for await (const kvs of valuesOf(prefix)) pages.push(kvs);
+  const lines = exportLines(pages.flat());
+  download(lines, "keys.jsonl");
+  tell(t.exported(count(lines.length)));
 }
 
 function importKeys(): void {

@@ -315,7 +315,7 @@ export const en = {
   deleteKeys: "Delete all",
   exported: (n: string) => `${counted(n, "key")} exported.`,
   importQ: (n: string) => `Import ${counted(n, "key")}?`,
-  importText: "Keys that exist already stay as they are.",
+  importText: "Keys that exist already stay as they are. Keys that had a lease are left out.",
   importedBut: (n: string, left: string) =>
     `${counted(n, "key")} imported. ${counted(left, "existing key stays", "existing keys stay")}.`,
   notAnExport: "This file is not an export of keys.",
@@ -388,6 +388,7 @@ export const en = {
     lock: "it belongs to a lock or an election",
     instance: "it registers a running service",
     leased: "a running program holds its lease",
+    released: "it had a lease, and its owner may have let it go",
     harmful: "it would harm Kubernetes",
     denied: "you may not write it",
   },

@@ -39,7 +39,8 @@ export interface Timeline {
 /** Target is the state at a revision, or the state without some revisions, such as "5-9,12". */
 export type Target = { at: number; revisions?: undefined } | { at?: undefined; revisions: string };
 
-export type Reason = "lease-ended" | "changed-later" | "lock" | "instance" | "leased" | "harmful" | "denied";
+export type Reason =
+  "lease-ended" | "changed-later" | "lock" | "instance" | "leased" | "released" | "harmful" | "denied";
 
 export interface Value {
   bytes: string; // base64; only the beginning of a long value

@@ -36,7 +36,7 @@ const actions = ["bring-back", "reset", "delete"] as const;
 const colors = { "bring-back": "good", reset: "warn", delete: "bad" };
 
 /** The planner protects the keys of living programs, unless the user names them. */
-const mayName = (s: Step) => s.left === "lock" || s.left === "instance" || s.left === "leased";
+const mayName = (s: Step) => ["lock", "instance", "leased", "released"].includes(s.left ?? "");
 
 /** matches wants each word of a filter in the key, or in the kind of its object. */
 function matches(s: Step, filter: string): boolean {
