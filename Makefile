@@ -34,15 +34,15 @@ ci: ## run all that must pass before a merge, as root on Debian
 # Go, TypeScript and shell. It needs Node, and installs its other tools. "tools/lint.sh PART" runs one part.
 lint: ## check Go, TypeScript, shell and the workflow
 	tools/lint.sh
-# What the releases offer is still there, and their data open: see docs/stability.md.
+# What the newest release offers is still there, and the data of all releases open: see docs/stability.md.
 .PHONY: promises fixtures records
-promises: ## check that the data and programs of all releases still work
+promises: ## check the data of all releases, and the programs of the newest
 	$(GO) -C tools test ./apicheck
-	cd tools && $(GO) run ./apicheck -dir .. ../test/release/testdata/*/api.zip
+	cd tools && $(GO) run ./apicheck -dir .. ../test/release/testdata/newest/api.zip ../test/release/breaks.txt
 	$(GO) test -tags e2e -timeout 30m ./test/release $(if $(MANUALS),-manuals $(MANUALS))
 fixtures: ## add the stored data of a commit to the tests (COMMIT=...)
 	$(GO) test -tags e2e -count 1 -timeout 30m ./test/release -run TestAddFixtures -commit "$${COMMIT:?}"
-records: ## add the API, commands and metrics of a commit to the tests (COMMIT=...)
+records: ## make the API, commands and metrics of a commit the ones to keep (COMMIT=...)
 	$(GO) test -tags e2e -count 1 -timeout 30m ./test/release -run TestAddRecords -commit "$${COMMIT:?}"
 test: ## run the unit tests
 	$(GO) test ./...

@@ -15,7 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/test/process"
 )
 
-var manuals = flag.Int("manuals", 2, "run the manuals of so many releases, from the newest on")
+var manuals = flag.Int("manuals", 1, "run the manuals of so many releases, from the newest on")
 
 // manualSteps selects the tests of a manual that run the commands of its pages.
 const manualSteps = "^TestCommands|AsPrinted$"
@@ -24,37 +24,8 @@ const manualSteps = "^TestCommands|AsPrinted$"
 // command of a page, and needs a reason that docs/stability.md or the changelog gives.
 type manualAmendment struct{ file, old, new string }
 
-// The quota counts compressed bytes. So a test that fills it with zeros needs 150 puts, and a busy
-// machine is too slow for them.
-var fillQuotaWithRandomBytes = manualAmendment{"commands_test.go", "/dev/zero", "/dev/urandom"}
-
-// This hint of "cluster init" is text for people.
-var sayBootstrap = manualAmendment{"guide/secure.md", "would found", "would bootstrap"}
-
-// The reader repeats "archive status" until the new timeline is there. The test asks only once, and
-// the status fails while that timeline has no base.
-var awaitTheNewBase = manualAmendment{"archive_test.go", `command cairn "$@"`,
-	`[ "$*" != "archive status" ] || settle '[ $(ls archive/*/base/*/done | wc -l) = 2 ]'
-	command cairn "$@"`}
-
-var manualAmendments = map[string][]manualAmendment{
-	"0.7.0": {awaitTheNewBase, sayBootstrap},
-	"0.6.0": {awaitTheNewBase, fillQuotaWithRandomBytes, sayBootstrap},
-	"0.5.0": {
-		sayBootstrap,
-		fillQuotaWithRandomBytes,
-		// Health checks for 0.4.0 need ETCDCTL_ENDPOINTS without the spares.
-		{"secure_test.go", "echo $ETCDCTL_ENDPOINTS", "echo $ETCDCTL_ENDPOINTS,$CAIRN_SPARES"},
-		// These tests mix stderr into the output. A hint there is text for people.
-		{"commands_test.go", "import (", `import ("regexp"`},
-		{"commands_test.go", "e.shown.Check(strings.ReplaceAll(string(b),",
-			"e.shown.Check(strings.ReplaceAll(" +
-				`regexp.MustCompile("To undo this undo: .*\n").ReplaceAllString(string(b), ""),`},
-		// The command prints more warnings.
-		{"guide/recovery.md", "   ```text\n   m1 removes",
-			"   <!-- varies -->\n   ```text\n   m1 removes"},
-	},
-}
+// manualAmendments are for the manual of the newest release, by its version.
+var manualAmendments = map[string][]manualAmendment{}
 
 // Each release has the tests that follow its manual. They run here with today's program.
 func TestStepsOfEarlierManuals(t *testing.T) {

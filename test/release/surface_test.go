@@ -20,6 +20,13 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
 
+// The records of the newest release.
+const (
+	commitRecord  = "testdata/newest/commit.txt"
+	apiRecord     = "testdata/newest/api.zip"
+	surfaceRecord = "testdata/newest/surface.txt"
+)
+
 // facts are what a program offers, such as "flag ctl get --limit" or "route GET /health". The first
 // word is the kind of the fact.
 type facts map[string]bool
@@ -64,48 +71,51 @@ func takeSurvey(t *testing.T, want facts) facts {
 	return s.found
 }
 
+// recorded returns what the newest release offers.
 func recorded(t *testing.T) facts {
 	want := facts{}
-	for _, file := range must(filepath.Glob("testdata/*/surface.txt"))(t) {
-		for line := range strings.Lines(string(must(os.ReadFile(file))(t))) {
-			want.add(line)
-		}
+	for line := range strings.Lines(string(must(os.ReadFile(surfaceRecord))(t))) {
+		want.add(line)
 	}
 	return want
 }
 
 func TestProgramsKeepWorking(t *testing.T) {
-	for _, commit := range Commits[1:] {
-		for _, record := range []string{"surface.txt", "api.zip"} {
-			require.FileExists(t, filepath.Join("testdata", commit, record),
-				"run: make records COMMIT=%s", commit)
-		}
-	}
-	want := recorded(t)
+	require.Equal(t, newest().Commit+"\n", string(must(os.ReadFile(commitRecord))(t)),
+		"run: make records COMMIT=%s", newest().Commit)
+	want, accepted := recorded(t), acceptedBreaks(t)
 	found := takeSurvey(t, want)
 	for _, fact := range slices.Sorted(maps.Keys(want)) {
-		if !found[fact] {
-			t.Errorf("removed or changed: %s", fact)
+		if !found[fact] && !slices.Contains(accepted, fact) {
+			t.Errorf("removed or changed, and not in test/release/breaks.txt: %s", fact)
+		}
+	}
+	for _, line := range accepted {
+		if !strings.HasPrefix(line, goBreak) && (found[line] || !want[line]) {
+			t.Errorf("this is no break, so delete it from test/release/breaks.txt: %s", line)
 		}
 	}
 }
 
-// TestAddRecords is "make records".
+// TestAddRecords is "make records". It replaces the records, and empties the list of breaks.
 func TestAddRecords(t *testing.T) {
 	commit := useCommit(t)
-	dir := must(filepath.Abs(filepath.Join("testdata", commit)))(t)
 	source := t.TempDir()
 	require.NoError(t, Extract(commit, source))
 	t.Run("api", func(t *testing.T) {
 		must(output(filepath.Join(must(Root())(t), "tools"), "go", "run", "./apicheck",
-			"-dir", source, "-write", filepath.Join(dir, "api.zip")))(t)
+			"-dir", source, "-write", must(filepath.Abs(apiRecord))(t)))(t)
 	})
 	t.Run("surface", func(t *testing.T) {
 		want := recorded(t)
 		addTexts(t, want, os.DirFS(source))
 		lines := strings.Join(slices.Sorted(maps.Keys(takeSurvey(t, want))), "\n") + "\n"
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "surface.txt"), []byte(lines), 0o644))
+		require.NoError(t, os.WriteFile(surfaceRecord, []byte(lines), 0o644))
 	})
+	require.NoError(t, os.WriteFile(commitRecord, []byte(commit+"\n"), 0o644))
+	list := string(must(os.ReadFile("breaks.txt"))(t))
+	comments := regexp.MustCompile(`(?m)^[^#\n].*\n`).ReplaceAllString(list, "")
+	require.NoError(t, os.WriteFile("breaks.txt", []byte(comments), 0o644))
 }
 
 var variableOrMetric = regexp.MustCompile(

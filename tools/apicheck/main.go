@@ -1,10 +1,9 @@
-// Command apicheck compares the public Go API of the module in the working directory with records
-// of releases, by the rules of apidiff. An addition passes. A removal or a change fails.
+// Command apicheck compares the public Go API of the module in the working directory with the
+// record of a release, by the rules of apidiff. An addition passes. A removal or a change fails,
+// unless a line of the list names it.
 //
-//	apicheck RECORD...       compares
+//	apicheck RECORD LIST     compares
 //	apicheck -write RECORD   writes a record
-//
-// The file api-changes.txt beside a record lists the differences that the upgrade guide explains.
 package main
 
 import (
@@ -34,19 +33,17 @@ func main() {
 	write := flag.Bool("write", false, "write the record")
 	dir := flag.String("dir", ".", "directory of the module")
 	flag.Parse()
-	if flag.NArg() == 0 {
-		log.Fatal("usage: apicheck [-dir DIR] [-write] RECORD...")
+	if (*write && flag.NArg() != 1) || (!*write && flag.NArg() != 2) {
+		log.Fatal("usage: apicheck [-dir DIR] RECORD LIST, or apicheck [-dir DIR] -write RECORD")
 	}
 	api, err := load(*dir)
 	if err != nil {
 		log.Fatal(err)
 	}
-	for _, record := range flag.Args() {
-		if *write {
-			err = errors.Join(err, save(record, api))
-		} else {
-			err = errors.Join(err, check(record, api))
-		}
+	if *write {
+		err = save(flag.Arg(0), api)
+	} else {
+		err = check(flag.Arg(0), flag.Arg(1), api)
 	}
 	if err != nil {
 		log.Fatal(err)
@@ -145,26 +142,39 @@ func read(record string) (api []*types.Package, err error) {
 	return api, nil
 }
 
-func check(record string, api []*types.Package) error {
+// listMark begins the lines of the list that are about the Go API.
+const listMark = "go "
+
+func check(record, list string, api []*types.Package) error {
 	released, err := read(record)
 	if err != nil {
 		return fmt.Errorf("%s: %w", record, err)
 	}
-	known, err := os.ReadFile(filepath.Join(filepath.Dir(record), "api-changes.txt"))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	text, err := os.ReadFile(list)
+	if err != nil {
 		return err
 	}
+	accepted := strings.Split(string(text), "\n")
 	var broken []string
 	for _, c := range apidiff.ModuleChanges(asUsersSee(released), asUsersSee(api)).Changes {
-		if !c.Compatible && !slices.Contains(strings.Split(string(known), "\n"), c.Message) {
-			broken = append(broken, c.Message)
+		if !c.Compatible {
+			broken = append(broken, listMark+c.Message)
 		}
 	}
-	if len(broken) > 0 {
-		return fmt.Errorf("these changes break programs for %s:\n%s", record,
-			strings.Join(broken, "\n"))
+
+	var faults []error
+	for _, line := range broken {
+		if !slices.Contains(accepted, line) {
+			faults = append(faults, fmt.Errorf("removed or changed, and not in %s: %s", list, line))
+		}
 	}
-	return nil
+	for _, line := range accepted {
+		if strings.HasPrefix(line, listMark) && !slices.Contains(broken, line) {
+			faults = append(faults, fmt.Errorf("this is no break, so delete it from %s: %s", list,
+				line))
+		}
+	}
+	return errors.Join(faults...)
 }
 
 // asUsersSee gives each internal type the name and the package of its public alias. apidiff

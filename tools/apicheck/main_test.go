@@ -49,10 +49,36 @@ func TestOnlyAdditionsAndMovesPass(t *testing.T) {
 			{alias, change(config, "int", "uint")}: "Config.A: changed",
 			{alias, change(config, "M()", "N()")}:  "Config.M: removed",
 		} {
-			err := check(record, compile(t, today))
+			err := check(record, listOf(t, ""), compile(t, today))
 			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 				t.Errorf("from %q to %q: got %v, want %q", released, today, err, want)
 			}
+		}
+	}
+}
+
+func listOf(t *testing.T, text string) string {
+	list := filepath.Join(t.TempDir(), "breaks.txt")
+	if err := os.WriteFile(list, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return list
+}
+
+func TestTheListAcceptsExactlyItsBreaks(t *testing.T) {
+	record := filepath.Join(t.TempDir(), "api.zip")
+	if err := save(record, compile(t, [2]string{"func A() {}; func B() {}"})); err != nil {
+		t.Fatal(err)
+	}
+	today := compile(t, [2]string{"func B() {}"})
+	for list, want := range map[string]string{
+		"# comment\nflag --x\ngo A: removed\n": "",
+		"flag --x\n":                           "and not in",
+		"go A: removed\ngo B: removed\n":       "this is no break",
+	} {
+		err := check(record, listOf(t, list), today)
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
+			t.Errorf("with %q: got %v, want %q", list, err, want)
 		}
 	}
 }
