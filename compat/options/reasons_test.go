@@ -33,9 +33,6 @@ var reasons = []reason{
 		return strings.HasPrefix(d.file, "name: a\n<<") && strings.HasPrefix(d.cairn, "a") &&
 			oneOf(d.name, "name", "initial-cluster")
 	}},
-	{"an item of `allowed-cn` with commas", func(d difference) bool {
-		return d.etcd == "Example, Inc" && d.cairn == "Example,Inc,Example, Inc"
-	}},
 	{"`--max-request-bytes`", func(d difference) bool {
 		return d.name == "max-request-bytes" && d.cairn == "1073741824"
 	}},

@@ -211,8 +211,39 @@ func (c *Config) CheckTLS() error {
 			return fmt.Errorf("TLS key/cert (--%scert-file, --%skey-file) must be provided for %s url %s with HTTPS scheme",
 				l.prefix, l.prefix, l.kind, l.url.String())
 		}
+		if err := l.checkAuthority(); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// checkAuthority refuses a demand for certificates without a CA file. The listener would trust each
+// CA of the system, and with it the names in the certificates of strangers.
+func (l tlsListener) checkAuthority() error {
+	allowed := "--" + cmp.Or(l.prefix, "client-") + "cert-allowed-"
+	var demands []string
+	if l.tls.ClientCertAuth {
+		demands = append(demands, "--"+l.prefix+"client-cert-auth")
+	}
+	if len(l.tls.AllowedCNs) > 0 {
+		demands = append(demands, allowed+"cn")
+	}
+	if len(l.tls.AllowedHostnames) > 0 {
+		demands = append(demands, allowed+"hostname")
+	}
+	if demands == nil || l.tls.TrustedCAFile != "" || !serverurl.IsSecure(l.url) {
+		return nil
+	}
+
+	flags := strings.Join(demands, " and ")
+	err := fmt.Errorf("without --%strusted-ca-file, %s would trust each CA of this system at %s. "+
+		"Name the file of your CA", l.prefix, flags, l.url.String())
+	if SelfSigns(l.tls) {
+		return fmt.Errorf("%w. Or remove %s, which etcd ignores beside --%sauto-tls", err, flags,
+			l.prefix)
+	}
+	return err
 }
 
 // tlsListener is a URL to listen on, with the TLS settings for it.

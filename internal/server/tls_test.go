@@ -52,8 +52,6 @@ func TestTLSSettingsFromOptions(t *testing.T) {
 	require.Empty(t, s.peers.Client().ServerName)
 	s = serving(func(c *config.TLSConfig) { c.TrustedCAFile = ca.File })
 	require.Equal(t, tls.RequireAndVerifyClientCert, asks(s.clients))
-	s = serving(func(c *config.TLSConfig) { c.ClientCertAuth = true })
-	require.Equal(t, tls.RequireAndVerifyClientCert, asks(s.clients))
 	s = open(func(c *config.Config) { c.Discovery.SRV = "members.example" })
 	require.Equal(t, "members.example", s.peers.Client().ServerName)
 	s = open(func(c *config.Config) {

@@ -161,9 +161,6 @@ func (p *parser) readKey(o *option, path []string, n *yaml.Node) error {
 	}
 	if o.setItems != nil && cmp.Or(n.Alias, n).Kind == yaml.SequenceNode {
 		o.setItems(items)
-		if strings.Count(s, ",") >= len(items) {
-			p.note(slog.LevelWarn, "a name with commas also allows each of its parts", "key", k)
-		}
 		return nil
 	}
 	if o.kind == kindDuration {

@@ -73,8 +73,7 @@ func TestRestrictionsOfAFileKeepTheirMeaning(t *testing.T) {
 	}
 	o, err := checkFile(t, head+`{allowed-cn: [" a", "", "b,c"]}`)
 	require.NoError(t, err)
-	require.Equal(t, []string{"a", "b", "c", "b,c"}, o.Config.PeerTLS.AllowedCNs)
-	require.Contains(t, o.logged(), "each of its parts")
+	require.Equal(t, []string{"a", "b,c"}, o.Config.PeerTLS.AllowedCNs)
 }
 
 func TestAGateWinsOverItsFormerName(t *testing.T) {

@@ -293,15 +293,23 @@ func list(p *[]string) value {
 	})
 }
 
-// commonNames is a list whose items may have commas in the file, such as "Example, Inc". The
-// parts of such an item count, too, as they did in earlier releases.
+// commonNames is a list whose items may have commas in the file, such as "Example, Inc". As in
+// etcd, commas separate the names in a text. There, such a name would admit each of its parts.
 func commonNames(p *[]string) value {
 	v := list(p)
+	split := v.set
+	v.set = func(s string) error {
+		if strings.Contains(s, ", ") {
+			return errors.New("this may be one name or several: separate names by a comma without " +
+				"a space, or write a list in the configuration file, such as ['Example, Inc']")
+		}
+		return split(s)
+	}
 	v.setItems = func(items []string) {
-		_ = v.set(joined(items)) // each text is a valid list
+		*p = nil
 		for _, item := range items {
-			if strings.Contains(item, ",") {
-				*p = append(*p, item)
+			if name := strings.TrimSpace(item); name != "" {
+				*p = append(*p, name)
 			}
 		}
 	}

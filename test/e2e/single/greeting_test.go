@@ -83,17 +83,17 @@ func TestATerminalIsGreeted(t *testing.T) {
 func TestJSONOnATerminal(t *testing.T) {
 	t.Parallel()
 	peer := "https://" + process.FreeAddr(t)
-	for last, others := range map[string]string{
+	for last, revoked := range map[string]string{
 		"ready to serve client requests": "",
-		"--peer-client-cert-auth refuses the self-signed certificates of --peer-auto-tls": ",b=" +
-			"https://" + process.FreeAddr(t),
+		"TLS for members":                "missing.crl",
 	} {
 		screen, terminal := openTerminal(t)
 		cmd := exec.CommandContext(testtime.Context(t), process.Binary, "--log-format=json",
-			"--log-level=debug", "--data-dir", t.TempDir(), "--peer-auto-tls", "--peer-client-cert-auth",
+			"--log-level=debug", "--data-dir", t.TempDir(), "--peer-auto-tls",
+			"--peer-crl-file", revoked,
 			"--listen-client-urls", "http://127.0.0.1:0", "--advertise-client-urls", "http://127.0.0.1:1",
 			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-			"--initial-cluster", "default="+peer+others)
+			"--initial-cluster", "default="+peer)
 		cmd.Stdout, cmd.Stderr = terminal, terminal
 		require.NoError(t, cmd.Start())
 		require.NoError(t, terminal.Close())
