@@ -42,7 +42,7 @@ func withBothAPIs(t *testing.T) (*changingUsers, *HTTP) {
 	})
 
 	h, all := u.http(), []string{V2Root}
-	h.users.Store(&V2Users{Enabled: true,
+	h.users.latest.Store(&V2Users{Enabled: true,
 		Roles: map[string]V2Role{V2Root: rootRole, V2Guest: rootRole},
 		Users: map[string]V2User{"ann": {User: "ann", Password: hash, Roles: all},
 			"eve":     {User: "eve", Password: hash, Roles: all},

@@ -12,7 +12,13 @@ import (
 // ViaHTTPProxy reports whether a proxy says that it carries a call. Go's reverse proxy does not
 // pass on the end of a stream while the client sends nothing.
 func ViaHTTPProxy(ctx context.Context) bool {
-	has := func(name string) bool { return len(rpc.Metadata(ctx, name)) > 0 }
+	return forwarded(func(name string) []string { return rpc.Metadata(ctx, name) })
+}
+
+// forwarded reports whether a request has a header of a proxy. An empty value counts, too: the
+// proxy's client may have put it in front of the proxy's own.
+func forwarded(values func(header string) []string) bool {
+	has := func(header string) bool { return len(values(header)) > 0 }
 	return has("x-forwarded-for") || has("forwarded") || has("via")
 }
 

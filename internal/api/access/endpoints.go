@@ -24,6 +24,7 @@ const (
 	V3Administrator = methods.V3Administrator
 	Gateway         = methods.Gateway
 	Member          = methods.Member
+	ProvenMember    = methods.ProvenMember
 	Certified       = methods.Certified
 
 	Unlimited  = methods.Unlimited
@@ -197,7 +198,8 @@ type peerPage struct {
 }
 
 // peerPages has the pages of the peer port. Tools, probes, and an etcd that is about to join the
-// cluster use the pages with the permission Anyone.
+// cluster use the pages with the permission Anyone. Without a secret or peer certificates, a
+// stranger also gets those with Member. So they may give only what the protocol of etcd gives.
 var peerPages = map[string]peerPage{
 	"/raft":              {Member, audit.None},
 	"/raft/stream/":      {Member, audit.None},
@@ -213,12 +215,13 @@ var peerPages = map[string]peerPage{
 	"/leases/internal":   {Member, audit.None},
 	"/leases/many":       {Member, audit.None},
 	"/downgrade/enabled": {Member, audit.None},
-	"/cairn/image":       {Member, audit.Admin},
+	"/cairn/image":       {ProvenMember, audit.Admin},
+	"/cairn/signers/1":   {Member, audit.None},
 	"/cairn/progress":    {Member, audit.None},
 	"/cairn/join/1":      {Member, audit.None},
-	"/cairn/recover/1":   {Member, audit.Admin},
-	"/cairn/digest":      {Member, audit.None},
-	"/cairn/inspect/":    {Member, audit.None},
+	"/cairn/recover/1":   {ProvenMember, audit.Admin},
+	"/cairn/digest":      {ProvenMember, audit.None},
+	"/cairn/inspect/":    {ProvenMember, audit.None},
 }
 
 // row returns the row for a path and the path that the row names: this one, or the closest path

@@ -27,7 +27,7 @@ func TestEveryRowIsComplete(t *testing.T) {
 		}
 	}
 	for path, page := range peerPages {
-		require.Contains(t, []Permission{Anyone, Member}, page.Permission, path)
+		require.Contains(t, []Permission{Anyone, Member, ProvenMember}, page.Permission, path)
 	}
 }
 
@@ -39,6 +39,7 @@ func TestPagesWithoutARow(t *testing.T) {
 		mux.Handle("/new", http.NotFoundHandler())
 	})
 	require.Panics(t, func() { mux.Handle("/", http.NotFoundHandler()) })
+	require.Panics(t, func() { new(ProxyMux).Handle("/v3/new", http.NotFoundHandler()) })
 
 	served := PeerPages(nil,
 		http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -79,12 +80,9 @@ var bareMux = regexp.MustCompile(`http\.(NewServeMux|ServeMux\{|HandleFunc|Handl
 func TestAllPagesAreServedThroughMux(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
 	allowed := map[string]bool{
-		"internal/server/peers.go":     true, // the peer port: PeerPages is in front of it
-		"internal/api/access/pages.go": true, // Mux
-		// Proxies forward requests to members, which check them.
-		"internal/server/v2proxy.go":       true,
-		"internal/server/grpcproxy.go":     true,
-		"internal/api/grpcproxy/server.go": true,
+		"internal/server/peers.go":          true, // the peer port: PeerPages is in front of it
+		"internal/api/access/pages.go":      true, // Mux
+		"internal/api/access/proxypages.go": true, // ProxyMux
 	}
 	for _, pattern := range []string{"*.go", "internal/*.go", "internal/*/*.go",
 		"internal/*/*/*.go"} {

@@ -40,6 +40,7 @@ type GRPC struct {
 	// Audited reports whether there is an audit log. Its records name the caller.
 	Audited bool
 
+	v2        v2Guard
 	rechecks  rechecks
 	loggedOut atomic.Pointer[auth.View] // see awaitLogouts
 }
@@ -54,6 +55,7 @@ type Call struct {
 	member  bool                   // see AsMember
 	keeps   bool                   // see KeepLogin
 	kept    atomic.Pointer[login]  // nil until its simple token was accepted
+	v2User  atomic.Pointer[string] // the administrator of the v2 API, for the audit log
 
 	// Recorded is set when the audit log has records of single requests of the call.
 	Recorded atomic.Bool
@@ -137,6 +139,9 @@ func (g *GRPC) identify(ctx context.Context, v *auth.View) (auth.Identity, error
 // UserName returns the caller's name for the audit log: the user who called, even if the call has
 // deleted that user, or else the name in the certificate.
 func (g *GRPC) UserName(call *Call) string {
+	if name := call.v2User.Load(); name != nil {
+		return *name
+	}
 	c := call.caller.Load()
 	if c == nil {
 		_, _ = g.Identify(call)
@@ -180,13 +185,13 @@ func tokenOf(ctx context.Context) string {
 }
 
 // certificate returns the common name of the caller's certificate, if certificates are verified. A
-// call through the gateway has none.
+// call through the gateway has none, and a proxy shows its own for all its clients.
 func (g *GRPC) certificate(ctx context.Context) string {
 	if !g.Certificates || len(metadata.ValueFromIncomingContext(ctx, "grpcgateway-accept")) > 0 {
 		return ""
 	}
 	p, ok := peer.FromContext(ctx)
-	if !ok {
+	if !ok || ViaHTTPProxy(ctx) {
 		return ""
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
@@ -207,12 +212,23 @@ func (g *GRPC) Check(ctx context.Context, p Permission) error {
 		return g.Authorize(ctx, func(v *machine.View, id auth.Identity) error {
 			return g.Known(ctx, v.Auth, id)
 		})
-	case Administrator:
+	case Administrator, V3Administrator:
+		return g.checkAdministrator(ctx, p)
+	}
+	return status.Error(codes.PermissionDenied, "cairn: this method has no permission in internal/api/access/endpoints.go")
+}
+
+func (g *GRPC) checkAdministrator(ctx context.Context, p Permission) error {
+	switch v := g.View(); {
+	case v.Auth.Enabled:
 		return g.Authorize(ctx, func(v *machine.View, id auth.Identity) error {
 			return v.Auth.Admin(id)
 		})
+	case p == V3Administrator:
+		return nil
+	default: // also with --enable-v2=false, because the data and the users of v2 are still there
+		return g.checkV2Administrator(ctx, g.v2.users.of(v.Tree))
 	}
-	return status.Error(codes.PermissionDenied, "cairn: this method has no permission in internal/api/access/endpoints.go")
 }
 
 // Known returns an error unless the caller is a user. etcd is content with any certificate or
@@ -235,7 +251,7 @@ func (g *GRPC) Authorize(
 ) error {
 	v := g.View()
 	if !v.Auth.Enabled {
-		return nil
+		return g.authorizeGuest(v, judge)
 	}
 	id, err := g.Identify(ctx)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/v2tree"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -94,7 +95,9 @@ func TestUserNameIsThatOfTheCall(t *testing.T) {
 // TestMethodsWithoutARowAreRefused: a method without a row in the table is refused, even while
 // authentication is off.
 func TestMethodsWithoutARowAreRefused(t *testing.T) {
-	_, g := newStill(t)
+	s, g := newStill(t)
+	s.view.Tree = &v2tree.View{}
+	g.v2.users.latest.Store(noV2Users)
 	require.NoError(t, g.Check(t.Context(), Administrator), "authentication is off")
 	require.Equal(t, codes.PermissionDenied,
 		status.Code(g.Check(t.Context(), Methods["/new.Service/Method"].Permission)))

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
@@ -33,7 +32,7 @@ type HTTPConfig struct {
 type HTTP struct {
 	HTTPConfig
 	view  func() *machine.View
-	users atomic.Pointer[V2Users] // the latest
+	users v2UsersCache
 
 	rechecks rechecks
 }
@@ -48,13 +47,7 @@ func (h *HTTP) V2Users() *V2Users {
 	if !h.V2 {
 		return noV2Users
 	}
-	v := h.view().Tree
-	if s := h.users.Load(); s != nil && s.index == v.RecordsIndex {
-		return s
-	}
-	s := readV2Users(v)
-	h.users.Store(s)
-	return s
+	return h.users.of(h.view().Tree)
 }
 
 const (
@@ -149,33 +142,22 @@ func hashOf(v3 *auth.View, name string) string {
 
 // certified returns the user of the v2 API that a certificate names.
 func (h *HTTP) certified(r *http.Request, s *V2Users) (V2User, bool) {
-	for _, name := range h.certificates(r) {
-		if u, ok := s.Users[name]; ok {
-			return u, true
-		}
-	}
-	return V2User{}, false
+	name := h.certificate(r)
+	u, ok := s.Users[name]
+	return u, ok && name != ""
 }
 
-// certificates returns the common names of the connection's certificates, the caller's own first.
-// The certificate of a browser or of a proxy names no caller: a browser shows its certificate for
-// the pages of any site, and a proxy for all its clients.
-func (h *HTTP) certificates(r *http.Request) (names []string) {
-	if !h.Certificates || r.TLS == nil || FromOtherSite(r) || forwarded(r) {
-		return nil
+// certificate returns the common name of the caller's own certificate, and never that of a CA. The
+// certificate of a browser or of a proxy names no caller: a browser shows its certificate for the
+// pages of any site, and a proxy for all its clients.
+func (h *HTTP) certificate(r *http.Request) string {
+	if !h.Certificates || r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
+		return ""
 	}
-	for _, chain := range r.TLS.VerifiedChains {
-		for _, c := range chain {
-			names = append(names, c.Subject.CommonName)
-		}
+	if FromOtherSite(r) || forwarded(r.Header.Values) {
+		return ""
 	}
-	return names
-}
-
-// forwarded reports whether a proxy says that it sends the request. An empty value counts, too:
-// the proxy's client may have put it in front of the proxy's own.
-func forwarded(r *http.Request) bool {
-	return len(r.Header["X-Forwarded-For"]) > 0 || len(r.Header["Forwarded"]) > 0
+	return r.TLS.VerifiedChains[0][0].Subject.CommonName
 }
 
 // FromOtherSite reports whether a browser sends a request for a page of another site.
@@ -232,8 +214,8 @@ func (h *HTTP) allowUser(w http.ResponseWriter, r *http.Request) bool {
 		return true
 	}
 	c, err := h.caller(r, h.V2Users(), v3, false)
-	if names := h.certificates(r); err == nil && !c.named && c.v3.User == "" && len(names) > 0 {
-		c.v3 = Named(v3, names[0]) // a certificate is enough here, as it is for Status over gRPC
+	if name := h.certificate(r); err == nil && !c.named && c.v3.User == "" && name != "" {
+		c.v3 = Named(v3, name) // a certificate is enough here, as it is for Status over gRPC
 	}
 	switch {
 	case err != nil && !errors.Is(err, ErrDenied):

@@ -1,7 +1,9 @@
 package access
 
 import (
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/access/address"
@@ -34,6 +36,23 @@ func PeerPages(log *audit.Log, next http.Handler) http.Handler {
 		a.write(http.StatusOK)
 	})
 }
+
+// ForProvenMembers refuses a request for a page with the permission ProvenMember if prove fails.
+func ForProvenMembers(next http.Handler, prove func(*http.Request) error) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if page, _, _ := row(peerPages, r.URL.Path); page.Permission == ProvenMember {
+			if err := prove(r); err != nil {
+				// After 404, a member would take this one for an etcd.
+				http.Error(w, "only for members: "+err.Error(), http.StatusUnauthorized)
+				return
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// PeerRoutes lists the paths of the peer port, in any order.
+func PeerRoutes() []string { return slices.Collect(maps.Keys(peerPages)) }
 
 // OpenPeerPages lists the paths of the peer port that are not only for members, in any order.
 func OpenPeerPages() (paths []string) {

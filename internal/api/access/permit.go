@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -27,7 +28,7 @@ type Permit struct {
 // NewPermit calls end when the permission is lost. The caller must call Close.
 func (g *GRPC) NewPermit(ctx context.Context, watched func() []wire.Range, end func()) *Permit {
 	p := &Permit{g: g, ctx: ctx, watched: watched, end: end}
-	p.leave = g.rechecks.join(func() any { return g.View().Auth }, func() { _ = p.Check() })
+	p.leave = g.rechecks.join(func() any { return g.KeyRules(g.View()) }, func() { _ = p.Check() })
 	return p
 }
 
@@ -39,21 +40,28 @@ func (p *Permit) Admit(r wire.Range) error {
 		if err == nil {
 			err = v.Allow(id, auth.Read(r))
 		}
-		if err != nil || p.admitIfCurrent(v, l, r) {
+		if err != nil {
+			return err
+		}
+		if current, err := p.admitIfCurrent(v, l, r); current {
 			return err
 		}
 	}
 }
 
 // admitIfCurrent refuses an outdated table, because Check may have passed the next one without r.
-func (p *Permit) admitIfCurrent(v *auth.View, l *login, r wire.Range) bool {
+func (p *Permit) admitIfCurrent(v *auth.View, l *login, r wire.Range) (current bool, _ error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if v != p.g.View().Auth {
-		return false
+	now := p.g.View()
+	if v != now.Auth {
+		return false, nil
+	}
+	if err := p.g.allowGuest(now, auth.Read(r)); err != nil {
+		return true, err
 	}
 	p.login, p.starting = l, append(p.starting, r)
-	return true
+	return true, nil
 }
 
 // Started tells that the admitted ranges are watched now, or never will be.
@@ -66,27 +74,32 @@ func (p *Permit) Started() {
 // Check returns an error once the permission is lost. Call it before each response: the client then
 // gets nothing that was written after the loss.
 func (p *Permit) Check() error {
-	if p.checked.Load() == p.g.View().Auth {
+	if p.checked.Load() == p.g.KeyRules(p.g.View()) {
 		return nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	v := p.g.View().Auth
-	if p.lost == nil && v.Enabled {
-		p.lost = p.judge(v)
+	now := p.g.View()
+	rules := p.g.KeyRules(now)
+	if p.lost == nil && rules.Enabled {
+		p.lost = p.judge(now)
 	}
 	if p.lost != nil {
 		p.end()
 		return p.lost
 	}
-	p.checked.Store(v)
+	p.checked.Store(rules)
 	return nil
 }
 
-func (p *Permit) judge(v *auth.View) (err error) {
+func (p *Permit) judge(now *machine.View) (err error) {
 	var needs []auth.Need
 	for _, r := range append(p.watched(), p.starting...) {
 		needs = append(needs, auth.Read(r))
+	}
+	v := now.Auth
+	if !v.Enabled {
+		return p.g.allowGuest(now, needs...)
 	}
 	id := Named(v, p.g.certificate(p.ctx))
 	if p.login != nil {

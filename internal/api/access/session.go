@@ -32,11 +32,10 @@ func (h *HTTP) allowCertified(w http.ResponseWriter, r *http.Request) bool {
 		refuse(w, http.StatusForbidden, "Only the web console of this member may ask for this")
 		return false
 	}
-	// The other names are those of authorities. They name no user.
-	if names := h.certificates(r); len(names) > 0 && names[0] != "" {
-		recordCaller(r, "", names[0])
+	if name := h.certificate(r); name != "" {
+		recordCaller(r, "", name)
 		v := h.Users.View()
-		if _, ok := v.User(names[0]); ok && v.Enabled {
+		if _, ok := v.User(name); ok && v.Enabled {
 			return true
 		}
 	}
@@ -48,7 +47,7 @@ func (h *HTTP) allowCertified(w http.ResponseWriter, r *http.Request) bool {
 // the caller's certificate names. login makes the token.
 func (h *HTTP) SignIn(login func(ctx context.Context, user string) (string, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		user := h.certificates(r)[0]
+		user := h.certificate(r)
 		token, err := login(r.Context(), user)
 		switch {
 		case errors.Is(err, wire.ErrAuthFailed): // the user was removed a moment ago

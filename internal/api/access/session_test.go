@@ -82,7 +82,7 @@ func TestWhichChangeEndsTheWaitOfAV2User(t *testing.T) {
 		u := newChangingUsers(t)
 		u.change(disableAuth)
 		h, before := u.http(), users("old")
-		h.users.Store(c.now)
+		h.users.latest.Store(c.now)
 		stillAllowed := func(r *http.Request) bool {
 			return h.StillAllowed(r, &KeyRequest{Path: "/k",
 				checked: userTables{before, u.View().Auth},
@@ -98,7 +98,7 @@ func TestWhichChangeEndsTheWaitOfAV2User(t *testing.T) {
 func TestTheV2WaitOfAnAdministratorOutlivesItsTokenButNotItsPassword(t *testing.T) {
 	u := newChangingUsers(t)
 	h, r := u.http(), httptest.NewRequest(http.MethodGet, "/v2/keys/k?wait=true", nil)
-	h.users.Store(noV2Users)
+	h.users.latest.Store(noV2Users)
 	r.Header.Set("Authorization", "Bearer "+tokenOf(u.withToken(auth.Root)))
 	q := &KeyRequest{Path: "/k", Waits: true}
 	require.NoError(t, h.AllowKey(r, q))

@@ -129,7 +129,7 @@ func (h *HTTP) alsoV3(r *http.Request, v3 *auth.View, c httpCaller, permitted bo
 	}
 	name, secret, basic := r.BasicAuth()
 	if !basic {
-		return Named(v3, h.certificates(r)[0]), nil
+		return Named(v3, h.certificate(r)), nil
 	}
 	id := Named(v3, name)
 	try := h.attempt(r, name, secret)

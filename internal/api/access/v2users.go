@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 )
@@ -77,6 +78,18 @@ const (
 
 // noV2Users is the table of users if the v2 API is not served.
 var noV2Users = &V2Users{Users: map[string]V2User{}, Roles: map[string]V2Role{}}
+
+// v2UsersCache keeps the latest table of users. Its zero value is ready.
+type v2UsersCache struct{ latest atomic.Pointer[V2Users] }
+
+func (c *v2UsersCache) of(v *v2tree.View) *V2Users {
+	if s := c.latest.Load(); s != nil && s.index == v.RecordsIndex {
+		return s
+	}
+	s := readV2Users(v)
+	c.latest.Store(s)
+	return s
+}
 
 // readV2Users ignores records that it cannot read: they permit nothing.
 func readV2Users(v *v2tree.View) *V2Users {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
@@ -21,7 +22,7 @@ const (
 
 // Pages adds the pages of etcd's proxy. /health and /metrics are those of the cluster and of one of
 // its members. Those below /proxy/ are about the proxy; metrics serves its metrics.
-func (p *Proxy) Pages(mux *http.ServeMux, metrics http.Handler) {
+func (p *Proxy) Pages(mux *access.ProxyMux, metrics http.Handler) {
 	mux.HandleFunc("/health", func(w http.ResponseWriter, r *http.Request) {
 		writeHealth(w, r, p.unhealthyReason(r.Context()))
 	})

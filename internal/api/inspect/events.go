@@ -182,7 +182,8 @@ func (s *Server) Events(q *inspectpb.EventsRequest,
 		if err != nil {
 			return err
 		}
-		if e.users != s.member.View().Auth { // the batch may have keys that are forbidden now
+		// The batch may have keys that are forbidden now.
+		if e.users != s.cfg.Access.KeyRules(s.member.View()) {
 			*e = before
 			continue
 		}
@@ -213,7 +214,7 @@ type events struct {
 
 // check finds out again what the caller may read if users have changed.
 func (e *events) check(ctx context.Context) error {
-	v := e.s.member.View().Auth
+	v := e.s.cfg.Access.KeyRules(e.s.member.View())
 	if v == e.users {
 		return nil
 	}

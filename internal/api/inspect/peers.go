@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -58,6 +59,9 @@ var asked = map[string]interface {
 	ratesQuestion.name:    ratesQuestion,
 	timelineQuestion.name: timelineQuestion,
 }
+
+// Questions lists the paths below PeerPath, in any order.
+func Questions() []string { return slices.Collect(maps.Keys(asked)) }
 
 // ServePeer answers the question of another member, below PeerPath.
 func (s *Server) ServePeer(w http.ResponseWriter, r *http.Request) {

@@ -144,7 +144,7 @@ func (s *Server) readable(ctx context.Context, r wire.Range) (*keyspace, error) 
 func (s *Server) permitted(ctx context.Context, r wire.Range) (k *keyspace, err error) {
 	for k == nil && err == nil {
 		v := s.member.View()
-		if !v.Auth.Enabled {
+		if !s.cfg.Access.KeyRules(v).Enabled {
 			return newKeyspace(v, []wire.Range{{}}, r), nil
 		}
 		// The keys and the permissions come from the same view.

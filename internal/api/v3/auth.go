@@ -77,7 +77,12 @@ func (s *authServer) Authenticate(
 	q *pb.AuthenticateRequest,
 ) (*pb.AuthenticateResponse, error) {
 	access.NoteToken(ctx)
-	return s.login(ctx, q.Name, func(v *auth.View) error { return s.checkPassword(ctx, v, q) })
+	r, err := s.login(ctx, q.Name, func(v *auth.View) error { return s.checkPassword(ctx, v, q) })
+	if !errors.Is(err, wire.ErrAuthNotEnabled) {
+		return r, err
+	}
+	token, err := s.access.LogInV2(ctx, q.Name, q.Password)
+	return &pb.AuthenticateResponse{Header: s.message(0), Token: token}, err
 }
 
 // Login returns a token for a user whose certificate the caller has checked.

@@ -9,7 +9,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,6 +47,9 @@ func New(server *rpc.Server, readOnly bool) *Handler {
 var routes = map[string]func(context.Context, *session, *request) (any, error){
 	"runs": findRuns, "preview": makePreview, "apply": apply, "decode": decode,
 }
+
+// Routes lists the paths below access.UndoPath, in any order.
+func Routes() []string { return slices.Collect(maps.Keys(routes)) }
 
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {

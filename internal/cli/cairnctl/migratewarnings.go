@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
@@ -53,8 +54,10 @@ var (
 // askForAuth returns whether authentication is on. It does not use AuthStatus, which etcd 3.4
 // lacks, and which others allow only to root.
 func askForAuth(ctx context.Context, c *client.Client, cfg *client.Config) (on bool, _ error) {
-	_, err := c.Authenticate(ctx, cfg.Username, cfg.Password)
+	login, err := c.Authenticate(ctx, cfg.Username, cfg.Password)
 	switch {
+	case err == nil && strings.HasPrefix(login.Token, wire.V2TokenPrefix):
+		return false, nil // only the v2 API has users
 	case errors.Is(err, rpctypes.ErrAuthNotEnabled) && cfg.Username != "":
 		return false, errOpenCluster
 	case errors.Is(err, rpctypes.ErrAuthNotEnabled):

@@ -21,6 +21,9 @@ const MirrorRecord = "/3/mirror"
 
 func mirrorRange(prefix string) wire.Range { return wire.Range{Lo: prefix + "/", Hi: prefix + "0"} }
 
+// MirrorRange has the keys of the mirror, if there is one.
+func (v *View) MirrorRange() wire.Range { return mirrorRange(v.Mirror) }
+
 func errMirrored(prefix string) error {
 	return status.Errorf(codes.PermissionDenied,
 		"cairn: keys below %q mirror those of the v2 API and are changed through it alone",

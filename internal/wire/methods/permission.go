@@ -15,15 +15,20 @@ const (
 	// Owner accepts the user whose data the request asks for, and administrators. The handler knows
 	// the owner and checks the caller.
 	Owner
-	// Administrator accepts users with the role root.
+	// Administrator accepts users with the role root. While only the v2 API has users, it accepts
+	// those with the role root of v2.
 	Administrator
-	// V3Administrator is like Administrator, but does not accept users of the v2 API.
+	// V3Administrator is like Administrator, but ignores the users of the v2 API. It is for calls
+	// that can neither show the data of that API, nor change who may read them.
 	V3Administrator
 	// Gateway leaves the check to the gRPC method that the page calls.
 	Gateway
 	// Member accepts other members of the cluster. If the cluster has a secret, the caller has
 	// proved that it knows the secret.
 	Member
+	// ProvenMember is like Member, but demands a proof in each cluster: the secret, the certificate
+	// of a member, or a signature.
+	ProvenMember
 	// Certified accepts a page of this member in a browser whose certificate names a user of the
 	// v3 API. It accepts nobody while authentication is off.
 	Certified

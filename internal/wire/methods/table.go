@@ -10,7 +10,7 @@ var services = map[string][]Method{
 		{"Put", Keys, Writes, LogWrite, Unary, Change, OneStep, Voter},
 		{"DeleteRange", Keys, Writes, LogWrite, Unary, Change, OneStep, Voter},
 		{"Txn", Keys, Operations, LogWrite, Unary, Change, OneStep, Voter},
-		{"Compact", Administrator, Unlimited, LogWrite, Unary, Change, OneStep, Voter},
+		{"Compact", V3Administrator, Unlimited, LogWrite, Unary, Change, OneStep, Voter},
 	},
 	"cairn.Repeat": {
 		{"Put", Keys, Writes, LogWrite, Unary, Change, OneStep, Voter},
@@ -55,9 +55,9 @@ var services = map[string][]Method{
 		// This row has the permission and the class of Alarm with the action GET.
 		{"Alarm GET", AnyUser, Unlimited, LogRead, Unary, Read, Stays, anyVoter},
 		{"Alarm", Administrator, Unlimited, LogAdmin, Unary, Repeatable, Stays, anyVoter},
-		{"Defragment", Administrator, Unlimited, LogAdmin, Unary, Change, Stays, anyVoter},
+		{"Defragment", V3Administrator, Unlimited, LogAdmin, Unary, Change, Stays, anyVoter},
 		{"Hash", Administrator, Unlimited, LogRead, Unary, Read, Stays, anyVoter},
-		{"HashKV", Administrator, Unlimited, LogRead, Unary, Read, Stays, anyVoter},
+		{"HashKV", V3Administrator, Unlimited, LogRead, Unary, Read, Stays, anyVoter},
 		{"Snapshot", Administrator, Unlimited, LogAdmin, Stream, Repeatable, Stays,
 			Voter | Learner},
 		{"MoveLeader", Administrator, Unlimited, LogAdmin, Unary, Repeatable, Stays, anyVoter},
