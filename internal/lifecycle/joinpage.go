@@ -24,8 +24,14 @@ func (m *Member) presence(ctx context.Context) (cluster.Presence, error) {
 	return p, err
 }
 
+// refuseStranger is the response to a joiner that has no proof. The member keeps nothing of it.
+func refuseStranger(context.Context, cluster.JoinRequest) (cluster.JoinResponse, error) {
+	return cluster.JoinResponse{Reason: "the cluster checks its clients, so a joiner needs a " +
+		"proof, too: give all members a --cluster-secret-file"}, nil
+}
+
 // JoinPage answers joiners. Each member has it, so that they learn why they wait.
-func (m *Member) JoinPage() http.Handler {
+func (m *Member) JoinPage(mayJoin func(*http.Request) bool) http.Handler {
 	join := func(ctx context.Context, q cluster.JoinRequest) (cluster.JoinResponse, error) {
 		m.spares.note(q)
 		response, err := m.Host.Join(ctx, q, m.refusalOf(ctx, q))
@@ -33,7 +39,12 @@ func (m *Member) JoinPage() http.Handler {
 		return response, err
 	}
 	page := peer.JoinHandler(m.presence, join)
+	forStrangers := peer.JoinHandler(m.presence, refuseStranger)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !mayJoin(r) {
+			forStrangers.ServeHTTP(w, r)
+			return
+		}
 		m.callers.note(r)
 		page.ServeHTTP(w, r)
 	})

@@ -28,9 +28,7 @@ type Process struct {
 	Metrics   http.Handler
 
 	// PeerRisks returns the ways in which a stranger can use the peer port.
-	PeerRisks func() []string
-	// CheckPeerTLS returns an error if a cluster of this size cannot work with the TLS options.
-	CheckPeerTLS func(members int) error
+	PeerRisks    func() []string
 	Certificates func() []survey.Certificate
 	// OpenJoinerPorts serves pages at the ports of the member while it has no cluster.
 	OpenJoinerPorts func(forClients, forPeers http.Handler) (closePorts func() error, _ error)
@@ -80,7 +78,7 @@ func (p *Process) Plan(
 	if facts.HasLog {
 		c.Members = p.recallMembers(ctx, found.Log)
 	}
-	return &Start{Decision: decision, Cluster: c, place: place}, p.CheckPeerTLS(len(c.Members))
+	return &Start{Decision: decision, Cluster: c, place: place}, nil
 }
 
 // localFacts also returns the cluster, if the log or a joiner knows it.
@@ -103,7 +101,6 @@ func (p *Process) localFacts(
 	}
 	f.ForcedBefore = f.ForceOnce && cfg.Dir().Forced()
 	f.Removal = checkRemoval(found)
-	f.Unreachable = p.CheckPeerTLS(len(cluster.Voters(members)))
 	return f, &bootstrap.Cluster{ID: cluster.ID(found.Log.Metadata.ClusterID),
 		Me: cluster.Member{ID: cluster.ID(found.Log.Metadata.NodeID)}, Members: members}, nil
 }

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
+	"github.com/cairn-kv/cairn/internal/peer/signature"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -31,6 +32,7 @@ const maxAnswer = 100 << 20
 // connections.
 type Client struct {
 	transports *transports
+	signer     *signature.Signer // nil if the process speaks for no member
 	timeout    time.Duration
 	renewals   sync.Map // *renewals by URL, for each member that has led
 }
@@ -56,12 +58,21 @@ func (c *Client) From(local net.Addr) *Client {
 	return c
 }
 
+// SignedBy makes a new client sign its requests for the pages of cairn.
+func (c *Client) SignedBy(signer *signature.Signer) *Client {
+	c.signer = signer
+	return c
+}
+
 // Close closes the idle connections.
 func (c *Client) Close() { c.transports.close() }
 
 // Open sends a request whose response may be long. The response ends with the context. The caller
 // must close the body.
 func (c *Client) Open(req *http.Request) (*http.Response, error) {
+	if strings.HasPrefix(req.URL.Path, "/cairn/") {
+		c.signer.Sign(req)
+	}
 	return c.transports.RoundTrip(req)
 }
 
@@ -88,7 +99,7 @@ func (c *Client) askLong(
 	if req.URL.Host == "" {
 		return a, fmt.Errorf("peer: %q is no peer URL", url)
 	}
-	resp, err := c.transports.RoundTrip(req)
+	resp, err := c.Open(req)
 	if err != nil {
 		return a, err
 	}

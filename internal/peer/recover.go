@@ -45,11 +45,6 @@ func RecoverHandler(plan func(context.Context, RecoveryRequest) Recovery,
 			!allowed(w, r, http.MethodGet) {
 			return
 		}
-		// A web page can send a POST without a body to any port, also to one on loopback.
-		if r.Header.Get("Origin") != "" {
-			http.Error(w, `a web page must not do this: run "cairn recover"`, http.StatusForbidden)
-			return
-		}
 		if r.Method == http.MethodPut {
 			yield()
 			return
@@ -80,6 +75,11 @@ func (c *Client) AnnounceRecovery(ctx context.Context, url string) error {
 	return err
 }
 
+// ErrNoProof is the error of Recover for a caller that the member takes for a stranger.
+var ErrNoProof = errors.New("without a cluster secret, it obeys only a command that can write " +
+	"to its data directory. Run the command as the member's user or as root, with the full path " +
+	"in --data-dir")
+
 // Recover asks the member at a URL for its plan. With Begin, that member also carries it out.
 func (c *Client) Recover(
 	ctx context.Context, url string, q RecoveryRequest,
@@ -98,6 +98,8 @@ func (c *Client) Recover(
 		return r, errors.New("it runs etcd, an earlier cairn, or inside of another program")
 	case a.lacksSecret():
 		return r, ErrSecret
+	case a.status == http.StatusUnauthorized:
+		return r, ErrNoProof
 	case a.status != http.StatusOK:
 		return r, a.unexpected()
 	case json.Unmarshal(a.body, &r) != nil:

@@ -261,6 +261,14 @@ func (t *Transport) addRemote(id cluster.ID, urls []string) {
 	p.log.Info("added new remote peer", "remote-peer-urls", p.addrs.list())
 }
 
+// ListedURLs returns the addresses of another member. A sender that has only named itself has none.
+func (t *Transport) ListedURLs(id cluster.ID) []string {
+	if p := t.peer(id); p != nil && !p.temporary {
+		return p.addrs.list()
+	}
+	return nil
+}
+
 func (t *Transport) peer(id cluster.ID) *peer { return (*t.peers.Load())[id] }
 
 // Send queues messages for their receivers and never blocks. It drops a message if the receiver is

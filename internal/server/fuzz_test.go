@@ -45,6 +45,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/lifecycle"
+	"github.com/cairn-kv/cairn/internal/peer/signature"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -86,7 +87,8 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 		urls, quietLog, 4, true
 	cfg.HeartbeatInterval = 10 * time.Millisecond
 	cfg.ElectionTimeout = 100 * time.Millisecond
-	s := &Server{cfg: cfg, log: quietLog, registry: prometheus.NewRegistry(), started: time.Now(),
+	s := &Server{signer: signature.NewSigner(),
+		cfg: cfg, log: quietLog, registry: prometheus.NewRegistry(), started: time.Now(),
 		fs: vfs.NewGradual(), logFS: vfs.NewGradual(),
 		quit:  make(chan struct{}),
 		pools: newPools(0, cfg.MaxRequestBytes, prometheus.NewRegistry())}

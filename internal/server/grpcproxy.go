@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/grpcproxy"
@@ -184,7 +185,7 @@ func (p *GRPCProxy) start(cfg config.Config, to GRPCProxyConfig) error {
 		LogCalls:         to.LogCalls,
 	})
 	p.closers.push(func() { stopForwarding(forward, p.serving) })
-	mux := http.NewServeMux()
+	mux := &access.ProxyMux{}
 	forward.Pages(mux, promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	if cfg.EnablePprof {
 		admin.ProfileRoutes(mux.Handle)
@@ -221,7 +222,7 @@ func serveProxy(c *config.Config, p *grpcproxy.Proxy, clients, metrics []*listen
 	if err != nil {
 		return nil, err
 	}
-	mux := http.NewServeMux()
+	mux := &access.ProxyMux{}
 	mux.Handle("/v3/", json)
 	mux.Handle("/", pages)
 	sv := &serving{rpc: p, log: c.Logger,

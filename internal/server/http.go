@@ -3,6 +3,7 @@ package server
 import (
 	"log/slog"
 	"net/http"
+	"net/url"
 	"slices"
 
 	"golang.org/x/crypto/bcrypt"
@@ -90,7 +91,8 @@ func (s *Server) web() (*web, error) {
 	}
 	gates := s.life.Gates
 	w.clients = sites.Guard(admin.Guard(gates, listener.Bodies(s.pools, all, gateway.Streams)))
-	w.metrics = admin.Guard(gates, metrics)
+	w.metrics = sitesBesideClients(&s.cfg, s.log, s.cfg.ListenMetricsURLs).
+		Guard(admin.Guard(gates, metrics))
 	if keys != nil {
 		w.keys = sites.Guard(admin.Guard(gates, keys))
 	}
@@ -137,6 +139,16 @@ func newSites(c *config.Config, log *slog.Logger) *access.Sites {
 		own = append(own, u.Hostname())
 	}
 	return &access.Sites{CORS: c.CORS, HostWhitelist: c.HostWhitelist, Own: own, Logger: log}
+}
+
+// sitesBesideClients is newSites for the peer port and the metrics port. They refuse only browsers,
+// because members and monitoring may use names that --host-whitelist lacks. --cors is for the API.
+func sitesBesideClients(c *config.Config, log *slog.Logger, urls ...[]url.URL) *access.Sites {
+	own := slices.Concat(newSites(c, log).Own, c.HostWhitelist)
+	for _, u := range slices.Concat(urls...) {
+		own = append(own, u.Hostname())
+	}
+	return &access.Sites{Own: own, Logger: log}
 }
 
 // bcryptCost returns the configured cost, or the default if the configured cost is not valid for

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/lifecycle"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
+	"github.com/cairn-kv/cairn/internal/peer/signature"
 )
 
 // This file gives package lifecycle the parts that it needs.
@@ -31,7 +33,6 @@ func (s *Server) newProcess(archived *archive.Archive) *lifecycle.Process {
 		Archive:         archived,
 		Metrics:         promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{}),
 		PeerRisks:       s.peerRisks,
-		CheckPeerTLS:    s.checkPeersCanPass,
 		Certificates:    s.tls.certificates,
 		OpenJoinerPorts: s.openJoinerPorts,
 	}
@@ -56,7 +57,7 @@ func (s *Server) openJoinerPorts(forClients, forPeers http.Handler) (func() erro
 		return nil, open.fail(err)
 	}
 	s.files.LimitConnections(clients, nil, peers, s.log)
-	peerServer := servePeers(peers, s.keys, s.log)
+	peerServer := servePeers(peers, s.keys, cfg, s.log)
 	noOpenPage := func(*http.Request) bool { return false }
 	peerServer.setHandler(access.PeerPages(s.audit, s.keys.Guard(forPeers, noOpenPage)))
 	open.pushErr(peerServer.stop)
@@ -87,5 +88,20 @@ func Recover(
 	defer keys.Close()
 	member := peer.NewClient(files.Client, keys, lifecycle.PlanWithin).Via(cfg.Env().Dial)
 	defer member.Close()
-	return lifecycle.RunRecover(ctx, member, cfg, consent, out)
+	if !keys.Unprotected() {
+		return lifecycle.RunRecover(ctx, member, cfg, consent, out)
+	}
+
+	// The command signs for its member. With peer certificates, it may run on another machine, and
+	// need no signature. So these two errors count only if the member refuses it.
+	signer := signature.NewSigner()
+	removeKey, keyErr := cfg.Dir().PutRecoverKey(signer.PublicKey())
+	defer removeKey()
+	survivor, askErr := member.Presence(ctx, cfg.InitialAdvertisePeerURLs[0].String())
+	signer.SignAs(survivor.ID)
+	err = lifecycle.RunRecover(ctx, member.SignedBy(signer), cfg, consent, out)
+	if errors.Is(err, peer.ErrNoProof) {
+		return errors.Join(err, keyErr, askErr)
+	}
+	return err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
+	"github.com/cairn-kv/cairn/internal/peer/signature"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/state/history"
@@ -30,6 +31,7 @@ const minClusterVersion = wire.OldestMember
 
 // connect makes the transport between the host and other members. host.Start calls it.
 func (s *Server) connect(h *host.Host) host.Transport {
+	s.signer.SignAs(h.MemberID())
 	s.peers = peer.New(peer.Config{
 		ID:                h.MemberID(),
 		ClusterID:         h.ClusterID(),
@@ -57,7 +59,7 @@ func (s *Server) connect(h *host.Host) host.Transport {
 
 func (s *Server) newPeerClient() *peer.Client {
 	c := peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin)
-	return c.Via(s.cfg.Env().Dial).From(s.cfg.LocalAddr())
+	return c.Via(s.cfg.Env().Dial).From(s.cfg.LocalAddr()).SignedBy(s.signer)
 }
 
 // peerService answers the requests of other members.
@@ -165,14 +167,16 @@ func (s *Server) appends() v2.Appends {
 
 // peerHandler returns the pages of the peer port.
 func (s *Server) peerHandler() http.Handler {
-	mux := http.NewServeMux()
+	mux, proof := http.NewServeMux(), newPeerProof(s)
+	mux.Handle("GET "+signature.Path, proof.signatures)
 	mux.Handle("/", peer.WithGate(s.peers.Handler(), s.life.WaitsAt))
 	mux.Handle("GET "+admin.ImagePath, admin.Image{Source: s.host})
 	mux.Handle("GET "+peer.DigestPath, peer.DigestHandler(s.host.ClusterID(),
 		peerService{s.host}.digest))
 	mux.Handle("GET "+peer.PathWitness, peer.WitnessHandler(s.host.Witness))
-	mux.Handle(peer.PathJoin, s.life.JoinPage())
+	mux.Handle(peer.PathJoin, s.life.JoinPage(proof.mayJoin))
 	mux.Handle(peer.PathRecover, s.life.RecoverPage())
 	mux.HandleFunc(inspect.PeerPath, s.inspect.ServePeer)
-	return access.PeerPages(s.audit, s.keys.Guard(mux, access.PeerPageForAnyone))
+	pages := access.ForProvenMembers(mux, proof.check)
+	return access.PeerPages(s.audit, s.keys.Guard(pages, access.PeerPageForAnyone))
 }

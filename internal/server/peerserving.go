@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
@@ -24,9 +25,12 @@ type peerServing struct {
 
 // servePeers starts to serve other members. Until setHandler is called, it answers that this member
 // is starting. Otherwise, members that start together would wait for each other.
-func servePeers(ls []*listener.Listener, keys *clustersecret.Keys, log *slog.Logger) *peerServing {
+func servePeers(
+	ls []*listener.Listener, keys *clustersecret.Keys, c *config.Config, log *slog.Logger,
+) *peerServing {
 	p := &peerServing{listeners: ls}
-	p.http = listener.NewHTTPServer(p, log)
+	sites := sitesBesideClients(c, log, c.ListenPeerURLs, c.InitialAdvertisePeerURLs)
+	p.http = listener.NewHTTPServer(sites.Guard(p), log)
 	p.http.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
 		return clustersecret.Context(ctx, c.(*listener.Conn).Conn)
 	}

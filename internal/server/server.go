@@ -35,6 +35,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/lifecycle"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
+	"github.com/cairn-kv/cairn/internal/peer/signature"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -56,6 +57,7 @@ type Server struct {
 	databases   *datadir.Databases
 	peers       *peer.Transport
 	others      *peer.Client
+	signer      *signature.Signer // of the requests of others
 	rpc         *v3.Server
 	inspect     *inspect.Server
 	clients     *listener.Listener // the first one for clients
@@ -165,6 +167,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.warnOfPeerRisks()
+	s.signer = signature.NewSigner()
 	s.others = s.newPeerClient()
 	s.closers.push(s.others.Close)
 	s.process = s.newProcess(archived)
@@ -186,7 +189,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	}
 	s.pools = newPools(cfg.Memory(), cfg.MaxRequestBytes, s.registry)
 	s.closers.push(s.background.Wait)
-	s.peerServing = servePeers(peers, s.keys, s.log)
+	s.peerServing = servePeers(peers, s.keys, cfg, s.log)
 	s.closers.pushErr(s.peerServing.stop)
 	if err := s.open(ctx, joined); err != nil {
 		return err

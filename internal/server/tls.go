@@ -1,12 +1,10 @@
 package server
 
 import (
-	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
@@ -102,36 +100,4 @@ func openSource(c *config.Config, t *config.TLSConfig, urls []url.URL, name stri
 			"error", err.Error())
 	}
 	return s, still
-}
-
-// checkPeersCanPass refuses options with which a member would wait for the others for ever: it
-// demands a certificate from a CA of the system, and shows a self-signed one. A CA file could
-// still get the certificates of the others, and a single member needs nobody.
-func (s *Server) checkPeersCanPass(members int) error {
-	t, urls := &s.cfg.PeerTLS, s.cfg.ListenPeerURLs
-	if members < 2 || !config.SelfSigns(t) || t.TrustedCAFile != "" || t.ClientCertFile != "" ||
-		len(secure(urls)) < len(urls) {
-		return nil
-	}
-	var demands []string
-	if t.ClientCertAuth {
-		demands = append(demands, "--peer-client-cert-auth")
-	}
-	if len(t.AllowedCNs) > 0 {
-		demands = append(demands, "--peer-cert-allowed-cn")
-	}
-	if len(t.AllowedHostnames) > 0 {
-		demands = append(demands, "--peer-cert-allowed-hostname")
-	}
-	trusted := func(c *x509.Certificate) bool {
-		_, err := c.Verify(x509.VerifyOptions{})
-		return err == nil
-	}
-	if demands == nil || slices.ContainsFunc(s.tls.peers.Certificates().Own, trusted) {
-		return nil
-	}
-	return fmt.Errorf("no member can connect: %s refuses the self-signed certificates of "+
-		"--peer-auto-tls. Remove %[1]s, which etcd ignores here, and protect the peer port with "+
-		"--cluster-secret-file. Or use certificates of a CA: --peer-cert-file, --peer-key-file and "+
-		"--peer-trusted-ca-file", strings.Join(demands, ", "))
 }

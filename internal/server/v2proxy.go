@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"net/http"
 	"slices"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/grpcproxy"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/api/v2proxy"
@@ -144,7 +144,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	mux := http.NewServeMux()
+	mux := &access.ProxyMux{}
 	mux.Handle("/", p.forward)
 	mux.HandleFunc("/v2/config/local/proxy", p.forward.ServeConfig)
 	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))

@@ -19,6 +19,9 @@ func Context(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
+// Proved reports whether the sender of a request has proved that it knows the secret.
+func Proved(r *http.Request) bool { return r.Context().Value(contextKey{}) != nil }
+
 // Guard returns a handler that passes the requests of members to h. It passes requests of others
 // only if open allows them. It refuses all others before reading their body.
 func (k *Keys) Guard(h http.Handler, open func(*http.Request) bool) http.Handler {
@@ -26,7 +29,7 @@ func (k *Keys) Guard(h http.Handler, open func(*http.Request) bool) http.Handler
 		return h
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Context().Value(contextKey{}) == nil && !open(r) && !k.now().Open {
+		if !Proved(r) && !open(r) && !k.now().Open {
 			k.refusals.Warn("rejected a request on the peer port: "+
 				"the sender does not know the cluster secret",
 				"remote-addr", r.RemoteAddr, "path", logging.Shown(r.URL.Path))
