@@ -96,6 +96,7 @@ smoke() { # one test of each kind that needs real processes
 	named_tests . ./test/e2e/single TestNoAcknowledgedWriteIsLost TestStopUnderLoad
 	named_tests . ./test/e2e/cluster TestLeaderIsKilledUnderLoad TestRestoreOfThreeMembers
 	named_tests . ./test/e2e/security TestPasswordAndCertificate TestSecretWithOwnCertificates
+	named_tests . ./test/e2e/listeners TestTheTableHasEachRoute TestNoPortGivesDataWithoutAPermission
 	named_tests . ./test/release "TestStoredDataOpens/$last" TestProgramsKeepWorking
 	with_etcd named_tests compat ./v3api TestRandomRequests
 	with_etcd named_tests compat ./mixed TestCairnJoinsEtcd
