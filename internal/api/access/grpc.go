@@ -195,10 +195,10 @@ func (g *GRPC) certificate(ctx context.Context) string {
 		return ""
 	}
 	info, ok := p.AuthInfo.(credentials.TLSInfo)
-	if !ok || len(info.State.VerifiedChains) == 0 {
+	if !ok {
 		return ""
 	}
-	return info.State.VerifiedChains[0][0].Subject.CommonName
+	return holderOf(&info.State)
 }
 
 // Check returns an error if the caller does not have the permission of an endpoint. The interceptor

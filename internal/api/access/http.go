@@ -1,6 +1,7 @@
 package access
 
 import (
+	"crypto/tls"
 	"errors"
 	"net/http"
 	"net/url"
@@ -151,13 +152,18 @@ func (h *HTTP) certified(r *http.Request, s *V2Users) (V2User, bool) {
 // certificate of a browser or of a proxy names no caller: a browser shows its certificate for the
 // pages of any site, and a proxy for all its clients.
 func (h *HTTP) certificate(r *http.Request) string {
-	if !h.Certificates || r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
+	if !h.Certificates || r.TLS == nil || FromOtherSite(r) || forwarded(r.Header.Values) {
 		return ""
 	}
-	if FromOtherSite(r) || forwarded(r.Header.Values) {
+	return holderOf(r.TLS)
+}
+
+// holderOf returns the common name of a verified certificate, or "".
+func holderOf(c *tls.ConnectionState) string {
+	if len(c.VerifiedChains) == 0 || len(c.VerifiedChains[0]) == 0 {
 		return ""
 	}
-	return r.TLS.VerifiedChains[0][0].Subject.CommonName
+	return c.VerifiedChains[0][0].Subject.CommonName
 }
 
 // FromOtherSite reports whether a browser sends a request for a page of another site.
