@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/digest"
@@ -61,6 +62,8 @@ type Config struct {
 	Quarantine Quarantine
 	// RaiseFormat keeps earlier releases out of the data directory. It may be nil.
 	RaiseFormat func(wire.Level) error
+	// Labels lets the check of the files cover those beside log and database. It may be nil.
+	Labels *datadir.Databases
 
 	// Probe and Sabotage are for tests. Probe may be nil.
 	Probe    Probe

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
@@ -19,6 +21,22 @@ import (
 
 // releasePoll is the time between two looks at a log that is getting rid of a damaged segment.
 const releasePoll = 5 * time.Second
+
+// A caller waits for a check for these shares of its time. The response needs the rest.
+const (
+	usualShare   = 0.5
+	awaitedShare = 0.9
+)
+
+var (
+	errLogDamaged = status.Error(codes.DataLoss, "cairn: the log of this member is damaged, so "+
+		"it would not start again: do not stop it. With a quorum, it replaces that part within "+
+		"a minute. Then check again")
+	errCheckLate = status.Error(codes.Aborted, "cairn: the check of this member's files has not "+
+		"ended in time: give the command a longer --command-timeout, such as 10m")
+	errCheckFailed = status.Error(codes.Aborted, "cairn: this member could not check all its "+
+		"files: see its log, and check again")
+)
 
 // fileChecker verifies the files that a start needs, past all caches. A hash cannot do that: the
 // caches answer its reads. One check runs at a time, and all who ask meanwhile share the next one.
@@ -35,8 +53,8 @@ type fileChecker struct {
 
 // fileCheck is one pass over the files.
 type fileCheck struct {
-	done   chan struct{}
-	damage error // of the database; it is set before done is closed
+	done chan struct{}
+	err  error // as verify returns it; it is set before done is closed
 }
 
 // newFileChecker takes the time of the last check from the notes. Without one, or with one in the
@@ -69,7 +87,7 @@ func (c *fileChecker) request() *fileCheck {
 
 // beside runs the hash for a client, and a check at the same time. The disk can be much slower than
 // the hash, so the check gets only half of the time that the caller has left. It then goes on, and
-// reports damage by the alarm.
+// reports damage by the alarm. A caller with wire.AwaitsFiles gets no success without a result.
 func (c *fileChecker) beside(ctx context.Context, hash func() error) error {
 	c.waiting.Add(1)
 	defer c.waiting.Add(-1)
@@ -78,21 +96,36 @@ func (c *fileChecker) beside(ctx context.Context, hash func() error) error {
 		return err
 	}
 
+	if wire.AwaitsFiles(ctx) {
+		return c.await(ctx, check, awaitedShare)
+	}
+	err := c.await(ctx, check, usualShare)
+	if errors.Is(err, errCheckLate) || errors.Is(err, errCheckFailed) {
+		return nil
+	}
+	return err
+}
+
+// await gives a check a share of the time that the caller has left.
+func (c *fileChecker) await(ctx context.Context, check *fileCheck, share float64) error {
 	var late <-chan time.Time
 	if deadline, ok := ctx.Deadline(); ok {
-		late = time.After(time.Until(deadline) / 2)
+		late = time.After(time.Duration(share * float64(time.Until(deadline))))
 	}
 	select {
 	case <-check.done:
-		return check.damage
+		return check.err
 	case <-late:
-		return nil
+		return errCheckLate
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-c.host.life.stop:
 		return ErrStopping
 	}
 }
+
+// LogDamaged reports whether the next start would fail at a damaged part of the log.
+func (h *Host) LogDamaged() bool { return h.files.renewing.Load() }
 
 func (c *fileChecker) debt() diskqueue.Debt {
 	if c.waiting.Load() > 0 {
@@ -114,13 +147,14 @@ func (c *fileChecker) run() {
 		c.next = nil
 		c.mu.Unlock()
 
-		check.damage = c.verify()
+		check.err = c.verify()
 		close(check.done)
 	}
 }
 
-// verify returns the damage of the database. The engine also tells its owner of that.
-func (c *fileChecker) verify() (damage error) {
+// verify returns nil only if the files are fit for a start. Else it returns errLogDamaged,
+// errCheckFailed, or the damage of the database. The engine also tells its owner of that.
+func (c *fileChecker) verify() error {
 	h, began := c.host, time.Now()
 	disk := vfs.NewUncachedReader(h.life.ctx, c.debt)
 	var err error
@@ -131,22 +165,46 @@ func (c *fileChecker) verify() (damage error) {
 		return err
 	}
 	if err == nil {
-		err = c.verifyLog(disk)
+		err = errors.Join(c.verifyLabels(disk), c.verifyLog(disk))
 	}
 
-	if err == nil {
+	switch {
+	case errors.Is(err, errLogDamaged):
+		return errLogDamaged
+	case err == nil:
 		c.checkedAt.Store(time.Now().Unix())
 		h.cfg.Logger.Debug("verified the files", "took", time.Since(began).String())
-	} else if disk.Err() == nil && !errors.Is(err, engine.ErrClosed) { // a snapshot closes it
+		return nil
+	case disk.Err() == nil && !errors.Is(err, engine.ErrClosed): // a snapshot closes it
 		h.cfg.Logger.Warn("failed to verify the files", "error", err.Error())
 	}
-	return nil
+	return errCheckFailed
+}
+
+// verifyLabels writes the labels again if one is wrong: the member knows what they have to say.
+func (c *fileChecker) verifyLabels(disk *vfs.UncachedReader) error {
+	h, labels := c.host, c.host.cfg.Labels
+	if labels == nil {
+		return nil
+	}
+	fault := labels.VerifyLabels(disk, h.machine())
+	if fault == nil || disk.Err() != nil {
+		return disk.Err()
+	}
+	var err error
+	// Only the applier changes the database in use, and the format.
+	stopped := h.onApplier(h.life.ctx, func() { err = labels.RewriteLabels(h.machine()) })
+	if err = errors.Join(stopped, err); err == nil {
+		h.cfg.Logger.Warn("a file that a start needs was damaged or missing, and is written "+
+			"again: check the disk, and programs that delete files", "error", fault.Error())
+	}
+	return err
 }
 
 // verifyLog raises no alarm for damage, because the data are whole.
 func (c *fileChecker) verifyLog(disk *vfs.UncachedReader) error {
 	if c.renewing.Load() {
-		return nil
+		return errLogDamaged
 	}
 	err := c.host.log.wal.VerifyOnDisk(disk)
 	corrupt, damaged := errors.AsType[*wal.CorruptError](err)
@@ -161,7 +219,7 @@ func (c *fileChecker) verifyLog(disk *vfs.UncachedReader) error {
 		defer c.renewing.Store(false)
 		c.renewLog()
 	})
-	return nil
+	return errLogDamaged
 }
 
 // renewLog begins a new segment, and waits until a flush has made the earlier ones needless. That

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // slowFiles counts the checks of a rig's files, and lets each take a time.
@@ -43,6 +44,20 @@ func TestASlowDiskFailsNoHash(t *testing.T) {
 		require.NoError(t, err)
 		require.GreaterOrEqual(t, time.Since(began), 2*time.Minute, "it waits for a whole check")
 		require.EqualValues(t, 2, files.checks.Load(), "all four share one check")
+	})
+}
+
+func TestACallerThatReliesOnTheCheckGetsNoSuccessWithoutItsResult(t *testing.T) {
+	withData(t, func(t *testing.T, l *lan, hs []*Host) {
+		l.scans(hs[0]).files.takes.Store(int64(time.Minute))
+		hash := func(timeout time.Duration) error {
+			ctx, cancel := context.WithTimeout(wire.WithAwaitFiles(t.Context()), timeout)
+			defer cancel()
+			_, err := hs[0].HashKV(ctx, 0)
+			return err
+		}
+		require.ErrorContains(t, hash(5*time.Second), "--command-timeout")
+		require.NoError(t, hash(10*time.Minute))
 	})
 }
 

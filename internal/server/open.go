@@ -258,6 +258,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 
 		Moves:       new(s.bootstrapOptions()).Moves,
 		RaiseFormat: s.dir.RaiseFormat,
+		Labels:      s.databases,
 		Settings: replica.Settings{
 			Raft: replica.Raft{
 				Tick:          cfg.HeartbeatInterval,

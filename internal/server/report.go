@@ -148,7 +148,7 @@ func (s *Server) ownReport() survey.Report {
 	r.Certificates = s.tls.certificates()
 	// Before its first leader, a learner may not know yet what the voters run.
 	r.Guest, r.Damaged = s.host.Guest() && !s.host.LeaderSince().IsZero(), s.host.Damaged()
-	r.DatabaseFull = s.host.DatabaseFull()
+	r.DatabaseFull, r.LogDamaged = s.host.DatabaseFull(), s.host.LogDamaged()
 	for _, id := range s.host.Incomparable() {
 		r.Incomparable = append(r.Incomparable, id.String())
 	}

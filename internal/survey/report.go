@@ -73,6 +73,8 @@ type Report struct {
 	// found its data to be wrong. 0.4.0 and earlier send neither.
 	Guest   bool `json:"guest,omitempty"`
 	Damaged bool `json:"damaged,omitempty"`
+	// LogDamaged is set while its next start would fail at its log. 0.9.0 does not send it.
+	LogDamaged bool `json:"logDamaged,omitempty"`
 	// DatabaseFull is set if it refuses writes beside an etcd, in the place of the alarm NOSPACE.
 	// Incomparable are the members that its comparisons keep missing. 0.7.0 sends neither.
 	DatabaseFull bool     `json:"databaseFull,omitempty"`

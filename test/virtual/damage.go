@@ -3,6 +3,7 @@ package virtual
 import (
 	"bytes"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -62,4 +63,76 @@ func (m *Member) DamageFile(pattern string) {
 	require.NoError(t, err)
 	_, err = f.WriteAt([]byte("damaged bytes"), 40)
 	require.NoError(t, errors.Join(err, f.Sync(), f.Close()))
+}
+
+// Harm is what can happen to a file behind the back of a member.
+type Harm string
+
+// The values of Harm.
+const (
+	Deleted       Harm = "deleted"
+	Emptied       Harm = "emptied"
+	Halved        Harm = "halved"
+	SpoiltAtStart Harm = "spoilt at its start"
+	SpoiltInData  Harm = "spoilt in the middle of its data"
+	SpoiltBehind  Harm = "spoilt behind its data" // for the log, that is among its zeros
+)
+
+// Harms has all values of Harm.
+var Harms = []Harm{Deleted, Emptied, Halved, SpoiltAtStart, SpoiltInData, SpoiltBehind}
+
+// Files returns the paths of all files below the data directory, sorted.
+func (m *Member) Files() (paths []string) {
+	var walk func(fs vfs.FS, dir string)
+	walk = func(fs vfs.FS, dir string) {
+		names, err := fs.List(filepath.Join(m.dir, dir))
+		require.NoError(m.cluster.t, err)
+		for _, name := range names {
+			path := filepath.Join(dir, name)
+			if info, err := fs.Stat(filepath.Join(m.dir, path)); err == nil && info.IsDir() {
+				walk(fs, path)
+			} else {
+				paths = append(paths, path)
+			}
+		}
+	}
+	walk(m.disk, "")
+	if _, err := vfs.OS().Stat(m.dir); err == nil { // archive and local history write there
+		walk(vfs.OS(), "")
+	}
+	slices.Sort(paths)
+	return paths
+}
+
+// HarmFile harms one of Files in place, so that a member that has it open sees the harm, too.
+func (m *Member) HarmFile(name string, harm Harm) {
+	t, path := m.cluster.t, filepath.Join(m.dir, name)
+	fs, remove := vfs.FS(m.disk.files), m.disk.files.Unlink
+	if _, err := fs.Stat(path); vfs.IsNotExist(err) {
+		fs, remove = vfs.OS(), os.Remove
+	}
+	content, err := vfs.ReadFile(fs, path, 1<<30)
+	require.NoError(t, err)
+	data := int64(len(bytes.TrimRight(content, "\x00")))
+	spoil := func(at int64) error {
+		f, err := fs.OpenReadWrite(path, vfs.Unspecified)
+		require.NoError(t, err)
+		_, err = f.WriteAt(bytes.Repeat([]byte("damaged!"), 128)[:min(1024, 8+data/4)], at)
+		return errors.Join(err, f.Sync(), f.Close())
+	}
+	switch harm {
+	case Deleted:
+		err = errors.Join(remove(path), vfs.SyncDir(fs, filepath.Dir(path)))
+	case Emptied:
+		err = vfs.Truncate(fs, path, 0)
+	case Halved:
+		err = vfs.Truncate(fs, path, int64(len(content)/2))
+	case SpoiltAtStart:
+		err = spoil(0)
+	case SpoiltInData:
+		err = spoil(data / 2)
+	case SpoiltBehind:
+		err = spoil(data + 8)
+	}
+	require.NoError(t, err)
 }

@@ -194,6 +194,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     "etcd 成员不受影响。请压缩，或调高 --quota-backend-bytes 或 --memory-limit 后重启该成员。",
   ],
   "not-compared": () => ["连续多次未能参与比较，无法确定其数据是否正确", "请检查它的日志和 peer URL，并手动比较。"],
+  "log-damaged": () => [
+    "部分日志已损坏，因此无法再次启动",
+    "不要停止它。有多数派时，它会在一分钟内替换损坏的部分，所以请启动已停止的成员。请检查它的磁盘。",
+  ],
   quarantined: (v) =>
     v.cairns
       ? ["在多数成员确认其数据之前，不为客户端提供服务", "它会自行比较。请启动已停止的成员，然后再次检查。"]

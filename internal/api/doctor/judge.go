@@ -60,6 +60,7 @@ func Judge(visits []survey.Visit, now time.Time) []Finding {
 	j.alarms()
 	j.damagedLearners()
 	j.quarantined()
+	j.damagedLogs()
 	j.failures()
 	j.syncs()
 	j.refusedFiles()

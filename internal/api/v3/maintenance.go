@@ -152,6 +152,9 @@ func (s *maintenanceServer) HashKV(
 	q *pb.HashKVRequest,
 ) (*pb.HashKVResponse, error) {
 	defer prometheus.NewTimer(s.cfg.Metrics.hashRev).ObserveDuration()
+	if slices.Contains(metadata.ValueFromIncomingContext(ctx, wire.AwaitFilesKey), "true") {
+		ctx = wire.WithAwaitFiles(ctx)
+	}
 	h, err := s.Maintenance.HashKV(ctx, q.Revision)
 	if err != nil {
 		return nil, err

@@ -5,8 +5,10 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/wire"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
@@ -144,6 +146,9 @@ func (a *app) endpointHashKV(cluster *bool) *cobra.Command {
 			a.each(cmd.Context(), cfg, func(ctx context.Context, ep string, c *client.Client,
 				err error) {
 				var resp *client.HashKVResponse
+				if a.Name != "" { // scripts for etcdctl want the hash, however slow the disk is
+					ctx = metadata.AppendToOutgoingContext(ctx, wire.AwaitFilesKey, "true")
+				}
 				if err == nil {
 					resp, err = c.HashKV(ctx, "", rev)
 				}

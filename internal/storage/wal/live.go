@@ -13,6 +13,9 @@ import (
 // This file finds damage in an open log, and gets rid of it. A running member has its entries in
 // memory and in its database, so it does not need the damaged segment. Its next start would.
 
+// restPiece is the size of one read behind the records of the last segment.
+const restPiece = 256 << 10
+
 // VerifyOnDisk reads the segments that a start needs, and checks their records. Appends go on
 // meanwhile. For damage, it returns a *CorruptError. Other errors say nothing about the files.
 // One call runs at a time.
@@ -35,9 +38,16 @@ func (l *Log) VerifyOnDisk(disk *vfs.UncachedReader) error {
 			crc = 0 // it was released, and the next one begins the log
 			continue
 		}
-		next, err := l.verifySegment(disk, seg, crc, size)
+		verify := func() (uint32, error) {
+			next, err := l.verifySegment(disk, seg, crc, size)
+			if err == nil && size > 0 {
+				err = l.verifyRest(disk, seg, size)
+			}
+			return next, err
+		}
+		next, err := verify()
 		if err != nil { // a second read may succeed
-			next, err = l.verifySegment(disk, seg, crc, size)
+			next, err = verify()
 		}
 		l.unpin()
 		crc = next
@@ -85,6 +95,7 @@ func (l *Log) verifySegment(
 		return 0, fmt.Errorf("the file cannot be opened: %w", err)
 	}
 	defer func() { _ = f.Close() }() // nothing was written
+	whole := f.Size()
 	if size > 0 {
 		f.Limit(size)
 	}
@@ -99,8 +110,38 @@ func (l *Log) verifySegment(
 		return 0, bad
 	case s.off < size:
 		return 0, s.corrupt("the records end here, but were written up to offset %d", size)
+	case size > 0 && whole < s.noted: // once the records reach its end, a start refuses it
+		return 0, s.corrupt("the file has %d of its %d bytes", whole, s.noted)
 	}
 	return s.crc, nil
+}
+
+// verifyRest checks the last segment behind an end of its records. A start may take bytes among
+// its zeros for records behind a hole.
+func (l *Log) verifyRest(disk *vfs.UncachedReader, seg segment, end int64) error {
+	f, err := disk.Open(l.fs, l.path(seg.name))
+	if err != nil {
+		return fmt.Errorf("the file cannot be opened: %w", err)
+	}
+	defer func() { _ = f.Close() }() // nothing was written
+	written, piece := end, make([]byte, restPiece)
+	for at := end; at < f.Size(); at += restPiece {
+		piece = piece[:min(restPiece, f.Size()-at)]
+		if _, err := f.ReadAt(piece, at); err != nil {
+			return err
+		}
+		if n := writtenLength(piece); n > 0 {
+			written = at + int64(n)
+		}
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	// Appends have gone on meanwhile. A write holds the lock, so none is beyond this offset.
+	if l.err == nil && l.segments[len(l.segments)-1].seq == seg.seq && written > l.off {
+		return fmt.Errorf("it has data up to offset %d, and its records end at %d", written, l.off)
+	}
+	return nil
 }
 
 // Cut lets the next write begin a new segment. It returns the sequence number of the present one.

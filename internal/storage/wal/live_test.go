@@ -105,7 +105,8 @@ func TestAReleaseBesideAVerificationFailsNeither(t *testing.T) {
 	}
 	segments := len(l.segments)
 	require.NoError(t, l.VerifyOnDisk(vfs.NewUncachedReader(t.Context(), releaseAtEachRead)))
-	require.Equal(t, segments, reads, "Release passes no segment that is being read")
+	// The last segment gets one more read, behind its records.
+	require.Equal(t, segments+1, reads, "Release passes no segment that is being read")
 	require.NoError(t, l.Release(80))
 	require.Len(t, l.segments, 1)
 }

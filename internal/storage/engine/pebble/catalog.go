@@ -186,6 +186,10 @@ func (f *summedFile) add(n int, crc uint32, err error) {
 
 // verify compares the file on the disk with the sum.
 func (s *fileSum) verify(f *vfs.UncachedFile) error {
+	// The manifest grows meanwhile, and pebble passes over what follows its last record.
+	if strings.HasPrefix(s.name, optionsPrefix) && f.Size() > s.length {
+		return fmt.Errorf("it has more than the %d bytes that were written", s.length)
+	}
 	crc := crc32.New(castagnoli)
 	n, err := io.Copy(crc, io.NewSectionReader(f, 0, s.length))
 	if err == nil && (n != s.length || crc.Sum32() != s.crc) {

@@ -58,6 +58,7 @@ type Engine struct {
 	monitor        engine.Monitor
 	files          openFiles
 	badBlocks      badBlocks
+	markers        markerFS
 	catalog        catalogFS
 	tableDidNotFit atomic.Bool
 }
@@ -81,6 +82,10 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: cannot lock %s: %w", dir, err)
 	}
+	markers, err := findMarkers(fs, dir)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("engine: %s: %w", dir, err), lock.Close())
+	}
 	e := &Engine{lock: lock, dir: dir, fs: fs, views: make(map[*view]struct{}),
 		committing: slowlock.New(), flushMu: slowlock.New()}
 	e.size.mu, e.merges.dbMu = slowlock.New(), slowlock.New()
@@ -97,7 +102,8 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	// Pebble takes the memory of its tables out of the cache's size.
 	e.cache = pebble.NewCache(o.CacheSize + 2*o.MemTableSize)
 	e.files.FS, e.badBlocks.FS = fs, waitingFS{&e.files, e}
-	e.catalog.FS = &e.badBlocks
+	e.markers.FS, e.markers.found = &e.badBlocks, markers
+	e.markers.mu, e.catalog.FS = slowlock.New(), &e.markers
 	opts := pebbleOptions(pacedFS{gate{&e.catalog, e.fail}, &e.debts}, o, e.cache)
 	opts.Lock = lock
 	opts.Logger = e.fail

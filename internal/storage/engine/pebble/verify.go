@@ -20,6 +20,9 @@ var _ vfs.Verifier = (*Engine)(nil)
 // They may be the last sound copy. Commits go on meanwhile. Verify reports damage to the Monitor.
 // It also returns the engine.Damage, unless that has a Drop.
 func (e *Engine) Verify(disk *vfs.UncachedReader) error {
+	if err := e.restoreMarkers(); err != nil {
+		return err
+	}
 	for _, file := range e.catalog.sums() {
 		path := e.fs.PathJoin(e.dir, file.name)
 		fault, err := e.lastingFault(disk, path, file.verify)
@@ -51,6 +54,19 @@ func (e *Engine) Verify(disk *vfs.UncachedReader) error {
 		}
 	}
 	return nil
+}
+
+func (e *Engine) restoreMarkers() error {
+	if err := e.enter(); err != nil {
+		return err
+	}
+	defer e.leave()
+	missing, err := e.markers.restore()
+	if log := e.warnings.log; err == nil && len(missing) > 0 && log != nil {
+		log.Warn("empty files of the database were missing, and are made again: keep programs "+
+			"that delete files away from the data directory", "files", missing)
+	}
+	return err
 }
 
 // lastingFault verifies a file twice if it has to: one failed read must not cost the member its

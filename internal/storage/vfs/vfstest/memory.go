@@ -172,6 +172,16 @@ func (m *Memory) Remove(name string) error {
 	return nil
 }
 
+// Unlink removes a file even if it is open, as Unix does.
+func (m *Memory) Unlink(name string) error {
+	defer m.begin()()
+	dir, base, err := m.parent("unlink", name)
+	if err == nil {
+		delete(dir.children, base)
+	}
+	return err
+}
+
 // RemoveAll implements FS.
 func (m *Memory) RemoveAll(name string) error {
 	defer m.begin()()
