@@ -106,7 +106,9 @@ func TestACertificateNamesOnlyItsHolder(t *testing.T) {
 	u, h := withBothAPIs(t)
 	for _, header := range []string{"X-Forwarded-For", "Forwarded", "Via"} {
 		call := bearing(u.withCertificate(auth.Root), header, "")
-		require.Equal(t, wire.ErrUserEmpty, u.g.Check(call, Administrator), header)
+		id, err := u.g.Identify(call)
+		require.NoError(t, err)
+		require.Empty(t, id.User, header)
 
 		r := u.requestOf("certificate", "eve")
 		require.True(t, h.allowUser(httptest.NewRecorder(), r))
