@@ -167,6 +167,9 @@ func serve(opts *flags.Options) int {
 	opts.Log(cfg.Logger)
 	adoptLibraryLogs(&cfg)
 	setProcessors(&opts.Config, cfg.Logger)
+	if warning := config.GoLimitWarning(&opts.Config); warning != "" {
+		cfg.Logger.Warn(warning)
+	}
 	var serving atomic.Bool
 	defer tuneRuntime(&serving, cfg.MemoryLimit)()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)

@@ -1,9 +1,12 @@
 package config
 
 import (
+	"fmt"
 	"math"
+	"runtime/debug"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/dustin/go-humanize"
 
 	"github.com/cairn-kv/cairn/internal/base/memory"
 )
@@ -18,7 +21,29 @@ func (c *Config) Memory() int64 {
 	if c.MemoryLimit != 0 {
 		return c.MemoryLimit
 	}
-	return defaultMemoryLimit(memlimit.FromSystem, ContainerMemory)
+	return withinGoLimit(defaultMemoryLimit(memlimit.FromSystem, ContainerMemory), goMemoryLimit)
+}
+
+// goMemoryLimit is GOMEMLIMIT, or the largest number without it. It is read before a member sets
+// a limit of its own.
+var goMemoryLimit = debug.SetMemoryLimit(-1)
+
+// withinGoLimit keeps a member from filling its caches beyond GOMEMLIMIT, where Go does little else
+// than collect garbage. It does not go below what --memory-limit accepts.
+func withinGoLimit(limit, ofGo int64) int64 { return min(limit, max(ofGo, minMemoryLimit)) }
+
+// GoLimitWarning returns why GOMEMLIMIT will slow the member down, or "".
+func GoLimitWarning(c *Config) string { return goLimitWarning(c.Memory(), goMemoryLimit) }
+
+// goLimitWarning allows the usual distance between GOMEMLIMIT and the limit of the process. The
+// caches take less than half of that limit, and requests need room beside them.
+func goLimitWarning(limit, ofGo int64) string {
+	if ofGo >= limit/2 {
+		return ""
+	}
+	return fmt.Sprintf("GOMEMLIMIT is %s, but the member plans with %s, and may do little else "+
+		"than collect garbage: raise or unset GOMEMLIMIT, or lower --memory-limit",
+		humanize.IBytes(uint64(ofGo)), humanize.IBytes(uint64(limit)))
 }
 
 func defaultMemoryLimit(ofMachine, ofCgroup memlimit.Provider) int64 {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"math"
 	"testing"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -35,4 +36,21 @@ func TestIndexMemory(t *testing.T) {
 		planned, most := indexMemory(c.limit, c.machine, c.cgroup)
 		require.Equal(t, []int64{c.planned * mib, c.most * mib}, []int64{planned, most}, name)
 	}
+}
+
+func TestGOMEMLIMITBoundsOnlyTheDefault(t *testing.T) {
+	require.EqualValues(t, 1<<30, withinGoLimit(8<<30, 1<<30))
+	require.EqualValues(t, 8<<30, withinGoLimit(8<<30, math.MaxInt64))
+	require.EqualValues(t, minMemoryLimit, withinGoLimit(8<<30, 0))
+	require.EqualValues(t, 128<<20, withinGoLimit(128<<20, 100<<20), "a small container")
+
+	unchanged := goMemoryLimit
+	t.Cleanup(func() { goMemoryLimit = unchanged })
+	goMemoryLimit = minMemoryLimit
+	byDefault, usual, tooLarge := &Config{}, &Config{MemoryLimit: 300 << 20},
+		&Config{MemoryLimit: 4 << 30}
+	require.EqualValues(t, minMemoryLimit, byDefault.Memory())
+	require.EqualValues(t, 4<<30, tooLarge.Memory())
+	require.Empty(t, GoLimitWarning(byDefault)+GoLimitWarning(usual))
+	require.Contains(t, GoLimitWarning(tooLarge), "is 256 MiB, but the member plans with 4.0 GiB")
 }
