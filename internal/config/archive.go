@@ -1,11 +1,13 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/localpath"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -23,10 +25,10 @@ type ArchiveConfig struct {
 }
 
 func (c *ArchiveConfig) check() error {
-	switch _, err := objects.Parse(c.URL); {
+	switch err := checkArchiveURL(c.URL); {
 	case c.URL == "":
 	case err != nil:
-		return fmt.Errorf("--archive: %w", err)
+		return err
 	case c.KeyFile == "":
 		return errors.New("--archive needs --archive-key-file, because the archive has all data " +
 			"and login tokens: run \"cairn archive key FILE\", or say \"none\" for no encryption")
@@ -36,6 +38,18 @@ func (c *ArchiveConfig) check() error {
 		return fmt.Errorf("--archive-keep must be at least 1s, such as 7d (set to %v)", c.Keep)
 	}
 	return CheckArchiveKeyFile(c.KeyFile)
+}
+
+func checkArchiveURL(url string) error {
+	at, err := objects.Parse(url)
+	if err != nil {
+		// Quotes around a URL also hide its scheme.
+		return cmp.Or(localpath.CheckSyntax("--archive", url), fmt.Errorf("--archive: %w", err))
+	}
+	if at.Bucket != "" {
+		return localpath.CheckSyntax("--archive", url)
+	}
+	return localpath.CheckSyntax("--archive", at.Path)
 }
 
 // CheckArchiveKeyFile refuses a key in place of a file name, before a message or the log shows it.

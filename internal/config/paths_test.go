@@ -17,3 +17,16 @@ func TestALogOutputMayBeTheURLOfALocalFile(t *testing.T) {
 		require.Equal(t, isValid, c.CheckPaths() == nil, output)
 	}
 }
+
+func TestAnArchiveWithTheSyntaxOfItsFileIsRefused(t *testing.T) {
+	for url, want := range map[string]string{
+		`"/mnt/shared"`:        "has quotes",
+		`"s3://bucket/prod"`:   "has quotes",
+		"s3://bucket/prod\r":   "has a carriage return",
+		"s3://bucket/a # prod": "has a comment",
+		"file://~/archive":     "begins with ~",
+	} {
+		require.ErrorContains(t, checkArchiveURL(url), "--archive "+want, url)
+	}
+	require.NoError(t, checkArchiveURL("s3://bucket/~old/prod"))
+}

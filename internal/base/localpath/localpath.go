@@ -1,5 +1,6 @@
-// Package localpath refuses a URL in the place of a path that cairn writes to. The system would
-// take s3://bucket/prod for a relative path, and the data would stay on this machine.
+// Package localpath refuses text that nobody means as a path, in the place of one that cairn writes
+// to. The system would take s3://bucket/prod, ~/data, or a path in quotes for a relative path, and
+// the data would end up in a new folder of the working directory.
 package localpath
 
 import (
@@ -31,12 +32,13 @@ func OfFileURL(goos, path string) string {
 	return path
 }
 
-// Check returns an error if a path is a URL. subject is the option or the command that takes the
-// path. The error has only the scheme, because the rest of a URL may have a password.
+// Check returns an error if a path is a URL, or fails CheckSyntax. subject is the option or the
+// command that takes the path. The error has only the scheme, because the rest of a URL may have a
+// password.
 func Check(subject, path, advice string) error {
 	start := urlStart.FindString(path)
 	if start == "" {
-		return nil
+		return CheckSyntax(subject, path)
 	}
 	if start == "file://" {
 		advice = "Write the path without file://"
@@ -52,7 +54,7 @@ func Check(subject, path, advice string) error {
 // has written there must start again.
 func CheckUnlessInUse(subject, path, advice string) error {
 	if !urlStart.MatchString(path) {
-		return nil
+		return CheckSyntax(subject, path)
 	}
 	if _, err := os.Stat(path); err == nil {
 		return nil
