@@ -223,10 +223,10 @@ func TestRequestsOfAMonth(t *testing.T) {
 		busy, standby bool
 		most          requestCounts // thousands
 	}{
-		{"three idle members", false, false, requestCounts{44, 1200, 1700, 20_000}},
-		{"three busy members", true, false, requestCounts{2600, 270, 1700, 50_000}},
-		{"three idle members and a standby", false, true, requestCounts{44, 4600, 2100, 20_000}},
-		{"three busy members and a standby", true, true, requestCounts{2600, 6300, 2100, 50_000}},
+		{"three idle members", false, false, requestCounts{44, 1600, 1700, 20_000}},
+		{"three busy members", true, false, requestCounts{2600, 3300, 1700, 50_000}},
+		{"three idle members and a standby", false, true, requestCounts{44, 5000, 2100, 20_000}},
+		{"three busy members and a standby", true, true, requestCounts{2600, 9300, 2100, 50_000}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			virtual(t, func(t *testing.T, w *world) {

@@ -22,10 +22,22 @@ func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ erro
 		}
 		s.probed = true
 	}
-	names, _, err := s.Archive.top(ctx)
+	names, markers, err := s.Archive.top(ctx)
 	if err != nil {
 		return false, err
 	}
+	if err := s.awaitArchive(ctx, names, markers, leads); err != nil {
+		return false, err
+	}
+	if attached, err = s.attachTo(ctx, names, leads); attached {
+		s.noteSighting(s.head.Load().Timeline)
+		s.endWait(ctx, markers)
+	}
+	return attached, err
+}
+
+// attachTo is attach for a store that has these timelines.
+func (s *Shipper) attachTo(ctx context.Context, names []string, leads bool) (bool, error) {
 	s.neighbors.CompareAndSwap(nil, &names)
 	for _, name := range slices.Backward(names) {
 		if !belongsTo(name, s.Member.ClusterID()) || name == s.broken {
@@ -76,7 +88,7 @@ func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ erro
 	if err := s.Member.Read(ctx); err != nil || !s.Member.IsLeader() {
 		return false, err
 	}
-	err = s.begin(ctx)
+	err := s.begin(ctx)
 	return err == nil, err
 }
 

@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// ErrNoArchive means that a store has no timeline, or not the named one.
+var ErrNoArchive = errors.New("there is no archive")
+
 // Choices is Timelines, limited to Only. It returns an error if there is none.
 func (a *Archive) Choices(ctx context.Context) ([]*Timeline, error) {
 	all, err := a.Timelines(ctx)
@@ -21,7 +24,7 @@ func (a *Archive) Choices(ctx context.Context) ([]*Timeline, error) {
 func (a *Archive) limit(all []*Timeline) ([]*Timeline, error) {
 	all = those(all, func(t *Timeline) bool { return a.Only == "" || t.Name == a.Only })
 	if len(all) == 0 {
-		return nil, fmt.Errorf("there is no archive at %s: compare with --archive of the members",
+		return nil, fmt.Errorf("%w at %s: compare with --archive of the members", ErrNoArchive,
 			a.URLOf(a.Only))
 	}
 	return all, nil

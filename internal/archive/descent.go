@@ -55,6 +55,8 @@ func (h *header) linkTo(timeline string) (Link, bool) {
 	return Link{}, false
 }
 
+func (h *header) hasPeer(url string) bool { return slices.Contains(h.Peers, url) }
+
 // awaits reports whether the notice of a link had not ended when the object was written.
 func (h *header) awaits(l Link) bool { return h.Written.Before(l.Notice) }
 
@@ -206,8 +208,8 @@ func (s *Shipper) linkAt(t *Timeline, index uint64, revision int64, from *histor
 	case same && promoted: // the standbys have taken over, and this cluster has outlived that
 		return l
 	case same || promoted:
-	case t.head.Every == 0: // release 0.3.0 does not respond, but it writes each minute
-		l.Notice = l.Time.Add(silence)
+	case !slices.ContainsFunc(s.Member.PeerURLs(), t.head.hasPeer):
+		return l // a test copy runs at other addresses, also while production is down
 	default:
 		l.Notice = l.Time.Add(responseTime(t.head.Every))
 	}

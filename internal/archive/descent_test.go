@@ -247,3 +247,35 @@ func TestAnUnreadableTimelineMayHaveTheRevision(t *testing.T) {
 		w.requireFork(At{Revision: 4}, m, other)
 	})
 }
+
+// Production is down, so it cannot respond to the new timeline.
+func TestOnlyAClusterAtTheOldAddressesTakesOver(t *testing.T) {
+	for name, c := range map[string]struct {
+		old       []string
+		restored  []string
+		takesOver bool
+	}{
+		"a test copy":           {[]string{"a", "b"}, []string{"practice"}, false},
+		"one of the members":    {[]string{"a", "b"}, []string{"b"}, true},
+		"one member has moved":  {[]string{"a", "b"}, []string{"c", "a"}, true},
+		"the addresses unknown": {nil, []string{"a"}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtual(t, func(_ *testing.T, w *world) {
+				old := w.leader()
+				old.Stop()
+				old.peers = c.old
+				old.start(true).work(3)
+				old.Stop()
+				m := old.restored()
+				m.peers = c.restored
+				m.start(true).work(20)
+				if !c.takesOver {
+					w.requireFork(At{}, old, m)
+					w.retire(old.timeline())
+				}
+				w.requireState(m, w.mustRead(At{}))
+			})
+		})
+	}
+}

@@ -24,9 +24,11 @@
 //
 //	shipper.go    the loop that uploads log objects
 //	attach.go     finds the timeline that the log of a new leader continues, or begins one
+//	missing.go    tells a directory that is not mounted from a new archive
 //	moments.go    notes moments, also on followers, which may have to ship what a leader has left
 //	journal.go    keeps those moments across a restart
 //	keeper.go     the slow work beside the uploads: bases (base.go), deletions (retention.go)
+//	scrub.go      reads the newest base and its log slowly, to find damage
 //	refusal.go    goes on with that work if the leader may not read its own objects
 //	look.go       notices new timelines and requests in the store
 //	promotion.go  finds out whether standbys have taken the cluster's place
@@ -52,7 +54,7 @@
 // A time means an [Interval] of revisions. One function finds it (interval.go), from the moments
 // of a timeline (timesearch.go) or of the local history.
 //
-// A listing shows a missing object as a [Hole]. Only a replay finds damaged content. Either is an
+// A listing shows a missing object as a [Hole]. Only reading finds damaged content. Either is an
 // [ObjectError], which callers must tell from a store that is down.
 //
 // # The local history

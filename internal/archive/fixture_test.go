@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -81,4 +82,25 @@ func TestOnlyALateStandbyHasANewFormat(t *testing.T) {
 		_, err = s.Resume(t.Context())
 		require.ErrorContains(t, err, "does not know its format")
 	}
+}
+
+func TestTheOptionalFieldsKeepTheirForm(t *testing.T) {
+	want, err := os.ReadFile("testdata/journal1-seen.jsonl")
+	require.NoError(t, err)
+	j := journal{path: filepath.Join(t.TempDir(), "journal")}
+	j.read(want, &moments{})
+	require.Equal(t, sighting{"s3://backups/prod", "20261201T080000Z-c1"}, j.seen)
+	require.NoError(t, j.save(&moments{}, 0, j.restorable))
+	got, err := os.ReadFile(j.path)
+	require.NoError(t, err)
+	require.Equal(t, string(want), string(got))
+
+	want, err = os.ReadFile("testdata/header2-peers.json")
+	require.NoError(t, err)
+	o, err := decodeLog(want)
+	require.NoError(t, err)
+	require.Equal(t, []string{"https://m1:2380", "https://m2:2380"}, o.Peers)
+	var encoded strings.Builder
+	require.NoError(t, o.encode(&encoded))
+	require.Equal(t, string(want), encoded.String())
 }

@@ -81,6 +81,9 @@ type header struct {
 	Started []cluster.ID     `json:"started,omitempty"` // the members that have run
 	// Stalled is the time of the last restorable state, while the leader knows no usable base.
 	Stalled time.Time `json:"stalled,omitzero"`
+
+	// Peers has the peer URLs of all members. Without the field, they are unknown.
+	Peers []string `json:"peers,omitempty"`
 }
 
 func (h *header) newest() Moment { return h.Moments[len(h.Moments)-1] }

@@ -27,6 +27,7 @@ type journalLine struct {
 	Format     int       `json:"format,omitempty"`
 	Restorable time.Time `json:"restorable,omitzero"`
 	Moment     *noted    `json:"moment,omitempty"`
+	Seen       sighting  `json:"seen,omitzero"`
 }
 
 func (l journalLine) appendTo(b []byte) []byte { return appendChecked(b, l) }
@@ -50,6 +51,7 @@ func appendChecked(b []byte, value any) []byte {
 type journal struct {
 	path       string // empty for no file
 	restorable time.Time
+	seen       sighting
 	saved      uint64 // index of the last moment in the file
 	lines      int    // in the file; 0 if it has to be rewritten
 }
@@ -66,9 +68,17 @@ func (j *journal) read(data []byte, into *moments) {
 			return
 		}
 		j.restorable = cmp.Or(l.Restorable, j.restorable)
+		j.seen = cmp.Or(l.Seen, j.seen)
 		if l.Moment != nil {
 			into.add(*l.Moment)
 		}
+	}
+}
+
+// remember makes the next save rewrite the file, so that a new sighting outlasts a crash.
+func (j *journal) remember(seen sighting) {
+	if seen != j.seen {
+		j.seen, j.lines = seen, 0
 	}
 }
 
@@ -80,7 +90,7 @@ func (j *journal) save(ms *moments, archived uint64, restorable time.Time) error
 	first, list, write := journalLine{Restorable: restorable}, ms.since(j.saved+1), appendFile
 	switch {
 	case j.lines == 0 || j.lines > journalSlack+3*ms.countAfter(archived):
-		first.Format, write = journalFormat, replaceFile
+		first.Format, first.Seen, write = journalFormat, j.seen, replaceFile
 		list, j.lines = ms.needed(archived), 0
 	case len(list) == 0 && restorable.Sub(j.restorable) < restorableStep:
 		return nil

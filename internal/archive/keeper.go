@@ -49,6 +49,7 @@ type keeper struct {
 	repaired    time.Time     // when a base was lost for the last time
 	repairPause time.Duration // keeps a store that loses each base from getting one after the other
 	hole        error         // why newest is nil, if there was one
+	damaged     damage        // the last that the scrubber has found in the timeline
 }
 
 // wantedBase is the request of a marker.
@@ -84,6 +85,7 @@ func (k *keeper) run(ctx context.Context) {
 
 // setNewest says from which base the latest state can be restored. b may be nil.
 func (k *keeper) setNewest(b *Base) {
+	k.newestBase.Store(b)
 	if k.newest = b; b != nil {
 		k.hole, k.checkedLog = nil, b.Log
 	}
@@ -113,6 +115,12 @@ func (k *keeper) round(ctx context.Context) error {
 		*k = keeper{Shipper: k.Shipper, timeline: h.Timeline, others: k.others,
 			births: map[string]birth{}, known: map[string]knownBase{}}
 		k.setNewest(nil)
+	}
+	if d := k.damage.Swap(nil); d != nil && d.timeline == k.timeline {
+		k.damaged, k.leastLog = *d, max(k.leastLog, d.leastLog)
+		if k.newest != nil && k.newest.Log < d.leastLog {
+			k.lose(d.err)
+		}
 	}
 	if k.surveyDue.Swap(false) {
 		k.pause = 0
@@ -159,6 +167,10 @@ func (k *keeper) baseDue(h *header) bool {
 
 // check makes a base the newest one if the store has its parts, and some log objects.
 func (k *keeper) check(ctx context.Context, b *Base, first, last uint64) error {
+	if b.Log < k.damaged.leastLog { // no listing shows that
+		k.lose(k.damaged.err)
+		return nil
+	}
 	missing, err := k.Archive.checkLog(ctx, k.timeline, first, last)
 	if isFault(err) {
 		k.leastLog = max(k.leastLog, missing+1)

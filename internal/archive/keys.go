@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 
 	"filippo.io/age"
@@ -29,6 +30,25 @@ const (
 
 // ErrKey means that an object needs another key, or none.
 var ErrKey = errors.New("wrong --archive-key-file")
+
+// keyOrDamage is an ErrKey for one object of a timeline whose base the same keys have opened. Damage
+// at the start of an encrypted object looks like another key.
+type keyOrDamage struct{ error }
+
+func (e keyOrDamage) Unwrap() error { return e.error }
+
+func (e keyOrDamage) Error() string {
+	return "the object is damaged, or it has another key than the objects before it" +
+		strings.TrimPrefix(e.error.Error(), ErrKey.Error())
+}
+
+// doubtKey makes a keyOrDamage of a fault that blames the key.
+func doubtKey(err error) error {
+	if fault, ok := errors.AsType[*ObjectError](err); ok && errors.Is(fault.Err, ErrKey) {
+		return &ObjectError{fault.URL, keyOrDamage{fault.Err}}
+	}
+	return err
+}
 
 // Keys compresses and encrypts objects. The zero value only compresses.
 type Keys struct {

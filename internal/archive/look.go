@@ -165,6 +165,7 @@ func (s *Shipper) readEnds(ctx context.Context, seen *Details) error {
 	if len(own) > 0 {
 		err = nil // each timeline has its own errors
 	}
+	var furthest *header
 	for _, t := range slices.Backward(own[max(len(own)-readTimelines, 0):]) {
 		h, newest := &t.head, len(seen.Timelines) == 0
 		if newest {
@@ -174,6 +175,9 @@ func (s *Shipper) readEnds(ctx context.Context, seen *Details) error {
 			continue
 		}
 		seen.Timelines[t.Name] = h.Written
+		if furthest == nil || h.Last > furthest.Last { // names depend on clocks
+			furthest = h
+		}
 		if newest {
 			s.mu.Lock()
 			if s.restorable, s.archived = h.newest().Time, h.Last; h.Last >= applied {
@@ -182,6 +186,9 @@ func (s *Shipper) readEnds(ctx context.Context, seen *Details) error {
 			s.restorable = cmp.Or(h.Stalled, s.restorable)
 			s.mu.Unlock()
 		}
+	}
+	if furthest != nil {
+		s.noteSighting(furthest.Timeline)
 	}
 	if err == nil && len(seen.Timelines) == 0 {
 		return fmt.Errorf("%s has no timeline of this cluster", s.Archive.URL)

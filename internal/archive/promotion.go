@@ -118,7 +118,7 @@ func (s *Shipper) knowsRival() bool {
 const silenceAtStart = 3 * time.Second
 
 // ErrNoOwnTimeline says that the archive tells nothing about a promotion. It may be new, but a
-// directory that is not mounted, a wrong URL and a missing key look the same.
+// wrong URL and a missing key look the same.
 var ErrNoOwnTimeline = errors.New("found no current timeline of this cluster that its keys open")
 
 // ReadPromotionAtStart updates Promotion for a member whose clients wait. It gives up on a store
@@ -152,6 +152,9 @@ func (s *Shipper) ReadPromotionAtStart(ctx context.Context) error {
 func (s *Shipper) lookForPromotion(ctx context.Context) (own []*Timeline, err error) {
 	names, markers, err := s.Archive.top(ctx)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.checkSighting(names); err != nil {
 		return nil, err
 	}
 	// A start waits for this, so the usual case reads no timeline of another cluster.

@@ -35,7 +35,8 @@ func TestAPromotionHoldsUntilAllRivalsAreRetired(t *testing.T) {
 
 		stored := w.store.Objects
 		w.store.Objects = map[string][]byte{}
-		require.Equal(t, want, old.readPromotion(), "an empty listing overrules nothing")
+		require.ErrorContains(t, old.ReadPromotionAtStart(t.Context()), "lacks the timeline")
+		require.Equal(t, want, old.Promotion(), "an empty listing overrules nothing")
 		w.store.Objects = stored
 
 		founded := w.leader() // with the same cluster ID
@@ -104,6 +105,8 @@ func TestAStartKnowsWhetherItHasReadItsTimeline(t *testing.T) {
 		w.store.Objects[next] = []byte("it may be the object that ends the timeline")
 		require.ErrorIs(t, m.ReadPromotionAtStart(t.Context()), ErrNoOwnTimeline)
 		w.store.Objects = map[string][]byte{}
-		require.ErrorIs(t, m.ReadPromotionAtStart(t.Context()), ErrNoOwnTimeline)
+		require.ErrorContains(t, m.ReadPromotionAtStart(t.Context()), "lacks the timeline")
+		unaware := w.newMember(m.log, 2).start(false)
+		require.ErrorIs(t, unaware.ReadPromotionAtStart(t.Context()), ErrNoOwnTimeline)
 	})
 }

@@ -242,7 +242,7 @@ func (r *Reader) advance(ctx context.Context, to At, each func(Write) error) err
 			err = r.take(o)
 		}
 		if err != nil {
-			return err
+			return doubtKey(err)
 		}
 		if arrived, err := r.apply(ctx, to, each); arrived || err != nil {
 			return err

@@ -36,6 +36,8 @@ type Member interface {
 	// HasLeader reports whether the member has finished its start, and gets new entries.
 	HasLeader() bool
 	View() *machine.View
+	// PeerURLs are those of all members in the view.
+	PeerURLs() []string
 	// History is that of the view. It is nil until the upgrade from 0.3.0 is finished.
 	History() *history.History
 	// Read waits until the view has every committed entry.
@@ -68,6 +70,7 @@ type Shipper struct {
 	moments moments
 	journal journal
 	key     string // fingerprint
+	place   string // of the archive
 	// head belongs to the last object that is known to fit the log of this member.
 	head    atomic.Pointer[header]
 	shipped signal // to the keeper
@@ -81,6 +84,11 @@ type Shipper struct {
 	failures   atomic.Int64
 	promotion  atomic.Pointer[Promotion]
 	neighbors  atomic.Pointer[[]string] // the names at the top of the store
+
+	sighting   atomic.Pointer[sighting] // never nil
+	missing    atomic.Bool
+	newestBase atomic.Pointer[Base]   // from the keeper to the scrubber
+	damage     atomic.Pointer[damage] // and back
 
 	// These belong to run.
 	badListings int // in a row, before a new timeline
@@ -114,7 +122,8 @@ func Start(c Config) *Shipper {
 	s.key, s.moments.clock = c.Archive.Keys.Fingerprints()[0], c.Clock
 	lines, _ := os.ReadFile(c.Journal) // without it, the first moment is Late
 	s.journal.read(lines, &s.moments)
-	s.restorable = s.journal.restorable
+	s.restorable, s.place = s.journal.restorable, placeOf(c.Archive.URL)
+	s.sighting.Store(new(s.journal.seen))
 	s.running.Go(func() { s.run(ctx) })
 	s.running.Go(func() { s.keepTimes(ctx) })
 	s.running.Go(func() { s.readAsFollower(ctx) })
@@ -133,6 +142,7 @@ func (s *Shipper) keepTimes(ctx context.Context) {
 		archived, restorable := s.archived, s.restorable
 		s.mu.Unlock()
 		s.moments.forget(archived, s.Keep)
+		s.journal.remember(*s.sighting.Load())
 		err := s.journal.save(&s.moments, archived, restorable)
 		if err != nil && !warned {
 			s.Logger.Warn("failed to save the times of writes for the archive", "error", err.Error())
@@ -176,6 +186,7 @@ func (s *Shipper) shipRest(ctx context.Context) error {
 func (s *Shipper) lead(ctx context.Context) {
 	s.head.Store(nil)
 	s.neighbors.Store(nil)
+	s.newestBase.Store(nil)
 	s.update(func(h *health) { *h, s.seen = health{leads: true}, Details{} })
 	defer s.update(func(h *health) { *h = health{} })
 	var keeping sync.WaitGroup
@@ -184,6 +195,11 @@ func (s *Shipper) lead(ctx context.Context) {
 	defer cancel()
 	keeping.Go(func() { (&keeper{Shipper: s}).run(ctx) })
 	keeping.Go(func() { s.watchTop(ctx) })
+	keeping.Go(func() {
+		scrubber{archive: s.Archive, every: s.Every,
+			newest: func() (*Base, *header) { return s.newestBase.Load(), s.head.Load() },
+			report: func(d damage) { s.damage.Store(&d) }}.run(ctx)
+	})
 	tick := time.NewTicker(s.Every)
 	defer tick.Stop()
 	var warned time.Time
@@ -290,6 +306,7 @@ func (s *Shipper) create(ctx context.Context, o *logObject) error {
 	o.Version, o.Settings, o.Every, o.Key = s.Version, s.Settings, s.Every, s.key
 	o.History, o.Started = historyAt(s.Member.History(), o.Last), nil
 	o.Format, o.Stalled = formatOf(o.History), s.stalled(o.Timeline)
+	o.Peers = s.Member.PeerURLs()
 	for _, m := range s.Member.View().Cluster.Members() {
 		if len(m.ClientURLs) > 0 {
 			o.Started = append(o.Started, m.ID)

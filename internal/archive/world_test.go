@@ -97,6 +97,7 @@ type member struct {
 	machine  *machine.Machine
 	settings Settings
 	journal  string
+	peers    []string
 	leads    atomic.Bool
 	offset   atomic.Int64  // of its wall clock
 	gone     atomic.Uint64 // the member has no entries up to this one
@@ -105,7 +106,8 @@ type member struct {
 func (w *world) newMember(log *raftLog, minTTL int64) *member {
 	state, err := machine.Open(machine.Config{MinLeaseTTLSeconds: minTTL}, mem.New())
 	require.NoError(w, err)
-	m := &member{w: w, id: 0xc1, log: log, machine: state, settings: Settings{minTTL, 1}}
+	m := &member{w: w, id: 0xc1, log: log, machine: state, settings: Settings{minTTL, 1},
+		peers: []string{"https://m1:2380", "https://m2:2380"}}
 	require.NoError(w, m.Read(w.Context()))
 	return m
 }
@@ -130,6 +132,8 @@ func (m *member) start(leads bool) *member {
 func (m *member) ClusterID() cluster.ID { return m.id }
 func (m *member) IsLeader() bool        { return m.leads.Load() }
 func (m *member) View() *machine.View   { return m.machine.View() }
+
+func (m *member) PeerURLs() []string { return m.peers }
 
 func (m *member) clock() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }
 

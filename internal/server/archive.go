@@ -92,6 +92,13 @@ func (h readyHost) ready() bool { return !h.gates.Ahead(survey.GateArchive) }
 func (h readyHost) IsLeader() bool            { return h.ready() && h.Host.IsLeader() }
 func (h readyHost) History() *history.History { return h.View().History }
 
+func (h readyHost) PeerURLs() (urls []string) {
+	for _, m := range h.View().Cluster.Members() {
+		urls = append(urls, m.PeerURLs...)
+	}
+	return urls
+}
+
 // HasLeader is false while the member catches up: those entries must not get the present time.
 func (h readyHost) HasLeader() bool { return h.ready() && h.Leader() != 0 && h.past.Current() }
 
@@ -141,7 +148,7 @@ func (s *Server) archiveReport() *survey.Archive {
 	r := &survey.Archive{Delay: status.Delay.Seconds(), LastError: text(status.Err),
 		Shared: status.Shared, URL: c.URL, KeyFile: c.KeyFile,
 		Keys: s.shipper.Archive.Keys.Fingerprints(), Timelines: d.Timelines, Forks: d.Forks,
-		ReadError: text(d.ReadErr), UpkeepError: text(d.UpkeepErr)}
+		ReadError: text(d.ReadErr), UpkeepError: text(d.UpkeepErr), Missing: s.shipper.Missing()}
 	r.Promotion = (*survey.Promotion)(s.shipper.Promotion())
 	if !d.Since.IsZero() {
 		r.Age = time.Since(d.Since).Seconds()

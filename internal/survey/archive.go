@@ -25,6 +25,8 @@ type Archive struct {
 	ReadError   string   `json:"readError,omitempty"`   // of a follower, or a refusal to a leader
 	UpkeepError string   `json:"upkeepError,omitempty"` // of a further base, or of a deletion
 	Forks       []string `json:"forks,omitempty"`       // other timelines that "latest" can mean
+	// Missing is set if the store lacks the timeline that the member has seen there.
+	Missing bool `json:"missing,omitempty"`
 
 	Promotion *Promotion `json:"promotion,omitempty"` // nil if the member knows of none
 	// Waits is set from the start of the member until it has looked for a promotion, and for as

@@ -58,6 +58,8 @@ func (v Visit) Trouble() string {
 		return promotedTrouble
 	case len(r.SecondClusters) > 0:
 		return "second cluster at " + strings.Join(r.SecondClusters, ", ")
+	case r.Archive != nil && r.Archive.Missing:
+		return "the archive is missing"
 	}
 	return outage
 }

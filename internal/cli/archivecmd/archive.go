@@ -118,12 +118,25 @@ func (r run) command(name, timeline string) string {
 		layout.GivenFlags(r.cmd.Flags(), "archive", "all", "force", "max-age"))
 }
 
-func (r run) base() error {
+// timelineForBase returns the latest timeline. If a leader misses its own, it lets it begin one.
+func (r run) timelineForBase() (*archive.Timeline, error) {
+	lost, err := r.archive.Awaited(r.ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(lost) > 0 && r.archive.Only == "" {
+		say(r.cmd, "The timeline %s is missing. Asking its leader to go on without it.", lost[0])
+		return r.archive.GiveUp(r.ctx, lost[0])
+	}
 	all, err := r.archive.Choices(r.ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	t, err := r.archive.Tip(all)
+	return r.archive.Tip(all)
+}
+
+func (r run) base() error {
+	t, err := r.timelineForBase()
 	if err != nil {
 		return err
 	}

@@ -18,10 +18,10 @@ import (
 func (r run) status(maxAge time.Duration) error {
 	all, err := r.archive.Choices(r.ctx)
 	if err != nil {
-		return err
+		return r.explainEmpty(err)
 	}
 	tips := r.archive.Tips(all)
-	failed := []error{r.printTable(all), checkAge(tips, maxAge)}
+	failed := []error{r.printTable(all), checkAge(tips, maxAge), r.archive.CheckAwaited(r.ctx)}
 	for _, t := range all {
 		if len(all) > 1 {
 			say(r.cmd, "%s %s.", t.Name, t.Origin())
@@ -40,6 +40,14 @@ func (r run) status(maxAge time.Duration) error {
 			"name in the place of TIMELINE:\n  %s", listTips(tips), r.command("retire", "TIMELINE"))
 	}
 	return errors.Join(failed...)
+}
+
+// explainEmpty replaces the error for a store without timelines, if a leader knows more.
+func (r run) explainEmpty(err error) error {
+	if errors.Is(err, archive.ErrNoArchive) {
+		return cmp.Or(r.archive.CheckAwaited(r.ctx), err)
+	}
+	return err
 }
 
 func listTips(tips []*archive.Timeline) string {
@@ -144,10 +152,11 @@ func checkAge(tips []*archive.Timeline, maxAge time.Duration) (err error) {
 func (r run) verify(all bool, maxAge time.Duration) error {
 	timelines, err := r.archive.Choices(r.ctx)
 	if err != nil {
-		return err
+		return r.explainEmpty(err)
 	}
 	tips := r.archive.Tips(timelines)
-	if err = checkAge(tips, maxAge); !all && len(tips) > 0 {
+	err = errors.Join(checkAge(tips, maxAge), r.archive.CheckAwaited(r.ctx))
+	if !all && len(tips) > 0 {
 		timelines = tips
 	}
 	options, end := ReaderOptions(r.cmd.ErrOrStderr())

@@ -5,12 +5,14 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/errno"
@@ -24,6 +26,8 @@ type dir struct {
 	root  string
 	fs    vfs.FS // gives new files to the owner of the directory
 	swept sync.Once
+	// written is the folder at the top into which the last object has gone, or nil.
+	written atomic.Pointer[string]
 }
 
 // Dir returns the store in a directory, whose file system must have hard links. The first Create
@@ -35,6 +39,10 @@ func (d *dir) path(name string) string { return filepath.Join(d.root, filepath.F
 func (d *dir) Create(_ context.Context, name string, data []byte) error {
 	d.swept.Do(d.sweep)
 	file, temp := d.path(name), d.path(tempPrefix+rand.Text())
+	top, _, isInFolder := strings.Cut(name, "/")
+	if err := d.checkStillThere(top); err != nil {
+		return err
+	}
 	if err := d.makeDir(filepath.Dir(file)); err != nil {
 		return err
 	}
@@ -47,7 +55,22 @@ func (d *dir) Create(_ context.Context, name string, data []byte) error {
 	} else if err != nil {
 		return err
 	}
+	if isInFolder {
+		d.written.Store(&top)
+	}
 	return vfs.SyncDir(d.fs, filepath.Dir(file))
+}
+
+// checkStillThere keeps Create from making a folder again that has vanished between two objects.
+// After an unmount, that folder would be on the disk below.
+func (d *dir) checkStillThere(top string) error {
+	if written := d.written.Load(); written == nil || *written != top {
+		return nil
+	}
+	if _, err := os.Stat(d.path(top)); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s has vanished: check that it is mounted", d.path(top))
+	}
+	return nil
 }
 
 // makeDir makes a directory and its parents durably.
@@ -126,6 +149,9 @@ func (d *dir) Delete(_ context.Context, name string) error {
 		return err
 	}
 	for name = path.Dir(name); name != "." && os.Remove(d.path(name)) == nil; {
+		if written := d.written.Load(); written != nil && *written == name {
+			d.written.CompareAndSwap(written, nil)
+		}
 		name = path.Dir(name) // the folder was empty
 	}
 	return nil

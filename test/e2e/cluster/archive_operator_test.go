@@ -84,15 +84,18 @@ func (o *operator) rehearse() {
 // notice is longer than a restored cluster waits for a sign of life from the old one.
 const notice = 1200 * time.Millisecond
 
-// failOver loses production, and restores its end or an earlier revision.
+// failOver loses production, and restores its end or an earlier revision, perhaps elsewhere.
 func (o *operator) failOver() {
 	old, s := o.prod, o.newSite()
 	old.Kill()
-	i := o.somePast()
+	i, moves := o.somePast(), o.IntN(3) == 0
+	if !moves {
+		s.Peer, old.Peer = old.Peer, s.Peer // the old machine may boot again
+	}
 	o.mustRestore(s, o.url(), "--at", old.past[i].rev())
 	o.found(s, old.past[:i+1])
 	o.takeOver(s)
-	if i < len(old.past)-1 {
+	if moves || i < len(old.past)-1 {
 		o.forked = true
 	} else {
 		testtime.Until(o.t, "the takeover", func() bool { return !o.timeline(old).IsTip() })

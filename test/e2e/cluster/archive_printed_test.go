@@ -302,6 +302,7 @@ func TestArchiveStandbyFollowsARestore(t *testing.T) {
 	shell.launch(m, "cairn restore --follow "+strings.Join(identity(m), " ")+a.words())
 	m.Out.Await(t, "following")
 	old.Kill()
+	next.Peer = old.Peer
 	a.run(append([]string{"restore", "--at", "latest"}, identity(next)...)...)
 	next.Start(a.memberFlags()...)
 	m.Out.Await(t, "beginning again")

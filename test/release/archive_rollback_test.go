@@ -1,0 +1,42 @@
+//go:build e2e
+
+package release
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/testtime"
+)
+
+// The log objects have "peers", the journal has "seen", and the store may have a marker "missing-".
+func TestAMemberWithAnArchiveRollsBack(t *testing.T) {
+	t.Parallel()
+	old, dir := must(Build("0.9.0"))(t), t.TempDir()
+	flags := []string{"--archive", filepath.Join(dir, "archive"), "--archive-key-file", "none"}
+	m := process.NewMember(t, "m", append(flags, "--archive-every=100ms")...)
+	for i, program := range []string{process.Binary, old, process.Binary} {
+		m.Program = program
+		m.Start()
+		must(output(dir, program, "put", "k", "v", "--endpoints", m.URL()))(t)
+		testtime.Until(t, "a base", func() bool {
+			return len(must(filepath.Glob(filepath.Join(dir, "archive/*/base/*/done")))(t)) > 0
+		})
+		m.Stop()
+		marker := filepath.Join(dir, "archive", "missing-20261201T080000Z-c1")
+		require.NoError(t, os.WriteFile(marker, []byte("a marker\n"), 0o600))
+
+		out := string(must(output(dir, old, append([]string{"archive", "verify"}, flags...)...))(t))
+		require.Equal(t, 1, strings.Count(out, "timeline "), out)
+		require.Contains(t, out, []string{"rev:2,", "rev:3,", "rev:4,"}[i])
+		if program != old {
+			journal := must(os.ReadFile(filepath.Join(m.Dir, "member/archive.jsonl")))(t)
+			require.Contains(t, string(journal), `"seen":`)
+		}
+	}
+}
