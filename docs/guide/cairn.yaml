@@ -173,7 +173,8 @@
 #quota-backend-bytes: 2147483648
 
 # Memory that the member plans with, such as 8GiB. Values that do not fit are read from the disk. 0
-# means the limit of the container (cgroup), or else half of the machine's memory.
+# means the limit of the container (cgroup), or else half of the machine's memory, but at most
+# GOMEMLIMIT.
 #memory-limit: 0
 
 # Which old revisions of keys to delete automatically. periodic: all that are older than a time.

@@ -138,7 +138,8 @@ func (t *table) space(c *config.Config) {
 			"writes fail. 0 means 2 GiB, a negative number no limit.")
 	t.add("memory-limit", size(&c.MemoryLimit),
 		"Memory that the member plans with, such as 8GiB. Values that do not fit are read from the disk. "+
-			"0 means the limit of the container (cgroup), or else half of the machine's memory.")
+			"0 means the limit of the container (cgroup), or else half of the machine's "+
+			"memory, but at most GOMEMLIMIT.")
 	t.add("auto-compaction-mode", text(&c.AutoCompactionMode),
 		"Which old revisions of keys to delete automatically. periodic: all that are older than a "+
 			"time. revision: all except the newest ones.")
