@@ -39,8 +39,8 @@ func CheckSyntax(subject, path string) error {
 	return nil
 }
 
-// isInUse reports whether a path exists, or else the folder that has the odd name. The latter counts
-// only in an absolute path: a folder ./~ is an earlier mistake, and no reason for another one.
+// isInUse reports whether a path exists, or else the folder that has the odd name. The latter
+// counts only in an absolute path: a folder ./~ is an earlier mistake, and no reason for another.
 func isInUse(path string, odd *regexp.Regexp) bool {
 	for {
 		if _, err := os.Lstat(path); err == nil {
@@ -50,7 +50,8 @@ func isInUse(path string, odd *regexp.Regexp) bool {
 			path == filepath.Dir(path) {
 			return false
 		}
-		if path = filepath.Dir(path); !odd.MatchString(path) {
+		path = filepath.Dir(path)
+		if !odd.MatchString(path) {
 			return false
 		}
 	}

@@ -25,8 +25,8 @@ func TestTheSyntaxOfAFileIsNoPath(t *testing.T) {
 			require.ErrorContains(t, CheckUnlessInUse("--to", path, CopyLater), want, path)
 		}
 	}
-	for _, path := range []string{"", "/srv/my data", "/srv/Ann's", "Backup #2", "a#b", "a;b", "./~/a",
-		"~old.db", `C:\PROGRA~1\cairn`, `\\host\C$\cairn`, "/srv/数据"} {
+	for _, path := range []string{"", "/srv/my data", "/srv/Ann's", "Backup #2", "a#b", "a;b",
+		"./~/a", "~old.db", `C:\PROGRA~1\cairn`, `\\host\C$\cairn`, "/srv/数据"} {
 		require.NoError(t, Check("--to", path, CopyLater), path)
 	}
 }
