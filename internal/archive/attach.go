@@ -29,7 +29,8 @@ func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ erro
 	if err := s.awaitArchive(ctx, names, markers, leads); err != nil {
 		return false, err
 	}
-	if attached, err = s.attachTo(ctx, names, leads); attached {
+	attached, err = s.attachTo(ctx, names, leads)
+	if attached {
 		s.noteSighting(s.head.Load().Timeline)
 		s.endWait(ctx, markers)
 	}
@@ -88,7 +89,14 @@ func (s *Shipper) attachTo(ctx context.Context, names []string, leads bool) (boo
 	if err := s.Member.Read(ctx); err != nil || !s.Member.IsLeader() {
 		return false, err
 	}
-	err := s.begin(ctx)
+	// The first listing has taken the old timelines on trust. Now the bookmarks know better.
+	names, markers, err := s.Archive.top(ctx)
+	if err == nil {
+		err = s.awaitArchive(ctx, names, markers, leads)
+	}
+	if err == nil {
+		err = s.begin(ctx)
+	}
 	return err == nil, err
 }
 

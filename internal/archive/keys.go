@@ -31,8 +31,8 @@ const (
 // ErrKey means that an object needs another key, or none.
 var ErrKey = errors.New("wrong --archive-key-file")
 
-// keyOrDamage is an ErrKey for one object of a timeline whose base the same keys have opened. Damage
-// at the start of an encrypted object looks like another key.
+// keyOrDamage is an ErrKey for one object of a timeline whose base the same keys have opened.
+// Damage at the start of an encrypted object looks like another key.
 type keyOrDamage struct{ error }
 
 func (e keyOrDamage) Unwrap() error { return e.error }

@@ -16,7 +16,7 @@ import (
 )
 
 // A directory that is not mounted looks like a new archive. So a member remembers the timeline that
-// it has seen in its archive, and writes no data to a store that lacks it, until an operator agrees.
+// it has seen there, and writes no data to a store that lacks it, until an operator agrees.
 
 // missingMarker precedes the timeline in the name of a marker. A leader waits for that timeline.
 const missingMarker = "missing-"
@@ -71,8 +71,8 @@ func (s *Shipper) checkSighting(timelines []string) error {
 const missingAdvice = "mount the archive, or put it back. If it is lost, run " +
 	"\"cairn archive base\" to begin a new one there"
 
-// awaitArchive is checkSighting for a member that wants to write. A leader leaves a marker, by which
-// "cairn archive base" finds it, and goes on when that command has responded.
+// awaitArchive is checkSighting for a member that wants to write. A leader leaves a marker, by
+// which "cairn archive base" finds it, and goes on when that command has responded.
 func (s *Shipper) awaitArchive(ctx context.Context, timelines, markers []string, leads bool) error {
 	missing := s.checkSighting(timelines)
 	lost := s.sighting.Load().Timeline
@@ -80,9 +80,7 @@ func (s *Shipper) awaitArchive(ctx context.Context, timelines, markers []string,
 	case missing == nil || !leads:
 		return missing
 	case slices.Contains(markers, markerName(baseMarker, lost, 0)):
-		s.Logger.Warn("goes on without a lost timeline of the archive, as an operator has asked",
-			"timeline", s.Archive.URLOf(lost))
-		return nil
+		return nil // an operator has given it up
 	case !slices.Contains(markers, missingMarker+lost):
 		// The next attempt repeats a failed request, and the missing archive is the greater news.
 		_ = s.Archive.Store.Create(ctx, missingMarker+lost, []byte("A leader waits for it.\n"))

@@ -126,3 +126,22 @@ func TestWhenAnArchiveIsMissing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.Equal(t, placeOf("archive/"), placeOf("file://"+placeOf("./archive")))
 }
+
+// A listing skips a timeline that is older than a day, unless it finds no name at all.
+func TestAnUnmountHidesAnOldTimeline(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		w.store.Objects["lost+found"] = []byte("of the disk below")
+		m := w.leader()
+		m.work(1)
+		m.Stop()
+		pass(2 * day)
+		m.start(true).work(10)
+		w.failCalls("")
+		m.work(1)
+		w.store.Lose("-c1/")
+		w.store.SetFault(nil)
+		m.work(10)
+		w.requireWaiting(m)
+		require.Empty(t, w.timelines())
+	})
+}
