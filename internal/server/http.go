@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"golang.org/x/crypto/bcrypt"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/api/plainkv"
 	v2 "github.com/cairn-kv/cairn/internal/api/v2"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/api/webundo"
@@ -77,6 +79,8 @@ func (s *Server) web() (*web, error) {
 		clients.Handle("/v3/", w.gateway)
 		clients.Handle(access.InspectPath, w.gateway)
 		clients.Handle(access.LimitsPath, w.gateway)
+		plain := plainkv.Handler{Server: s.rpc.Server, MaxValueBytes: int64(s.cfg.MaxRequestBytes)}
+		all = withPlainKeys(allow.Page(access.PlainPath, plain), all)
 	}
 	if s.cfg.ServesConsole() {
 		ui, err := console.New(s.cfg.ConsoleConfig())
@@ -97,6 +101,17 @@ func (s *Server) web() (*web, error) {
 		w.keys = sites.Guard(admin.Guard(gates, keys))
 	}
 	return w, nil
+}
+
+// withPlainKeys comes before all routers, which would clean the path, and so change the key.
+func withPlainKeys(plain, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, access.PlainPath) {
+			plain.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // jsonBytes returns the largest size of a request as JSON. Base64 makes its bytes a third longer,

@@ -109,6 +109,8 @@ const (
 	InspectPath = "/cairn/v1/inspect/"
 	// LimitsPath is the path below which the gateway serves the service for limits.
 	LimitsPath = "/cairn/v1/limits/"
+	// PlainPath is the path below which the keys of v3 are plain bytes.
+	PlainPath = "/kv/"
 	// UndoPath is the path below which the web console plans and applies an undo.
 	UndoPath = "/ui/undo/"
 	// CertificatePath is where the web console gets a token for the certificate of the browser.
@@ -170,13 +172,19 @@ var pages = map[string][]httpMethod{
 	UndoPath:     {{http.MethodPost, Endpoint{Gateway, Unlimited, audit.None}}},
 	InspectPath:  {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
 	LimitsPath:   {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
-	"/health":    statusMethods,
-	"/livez":     statusMethods,
-	"/livez/":    statusMethods,
-	"/readyz":    statusMethods,
-	"/readyz/":   statusMethods,
-	"/version":   statusMethods,
-	"/metrics":   {{anyMethod, Endpoint{Anyone, Unlimited, audit.None}}},
+	PlainPath: {
+		{http.MethodGet, Endpoint{Gateway, Unlimited, audit.None}},
+		{http.MethodHead, Endpoint{Gateway, Unlimited, audit.None}},
+		{http.MethodPut, Endpoint{Gateway, Unlimited, audit.None}},
+		{http.MethodDelete, Endpoint{Gateway, Unlimited, audit.None}},
+	},
+	"/health":  statusMethods,
+	"/livez":   statusMethods,
+	"/livez/":  statusMethods,
+	"/readyz":  statusMethods,
+	"/readyz/": statusMethods,
+	"/version": statusMethods,
+	"/metrics": {{anyMethod, Endpoint{Anyone, Unlimited, audit.None}}},
 	// The files of the web console. They have no data: the console asks the API for it.
 	"/ui/": {
 		{http.MethodGet, Endpoint{Anyone, Unlimited, audit.None}},

@@ -122,6 +122,9 @@ func (g *GRPC) identify(ctx context.Context, v *auth.View) (auth.Identity, error
 		return auth.Identity{}, nil
 	}
 	if token := tokenOf(ctx); token != "" {
+		if login := passwordOf(ctx); login != nil {
+			return g.Users.fromPassword(ctx, v, login)
+		}
 		noteToken(ctx, token)
 		id, err := g.Users.FromToken(ctx, token)
 		if err != nil {

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"io"
+	"net/url"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -22,6 +23,8 @@ type Local struct{ Server *Server }
 // no other value of its context, and so no certificate.
 type Caller struct {
 	Address string
+	// Login is the name and password of a caller without a token. It may be nil.
+	Login *url.Userinfo
 	// Interrupt is called when the server aborts the call. It must lead to End, even if the client
 	// reads nothing.
 	Interrupt func()

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/api/access/password"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -136,25 +135,9 @@ func (s *service) login(
 
 func (s *authServer) checkPassword(ctx context.Context, v *auth.View,
 	q *pb.AuthenticateRequest) error {
-	a := password.Attempt{
-		User:      q.Name,
-		Password:  q.Password,
-		MayBeFile: q.Name == auth.Root,
-		Cost:      func() int { return access.HashCost(v) },
-	}
-	a.From, _ = access.Source(ctx)
-	if u, ok := v.User(q.Name); ok {
-		a.Hash = string(u.Hash) // empty for a user without a password; the response does not tell
-	}
-	right, err := s.cfg.Users.Passwords.Check(ctx, a)
-	switch {
-	case errors.Is(err, password.ErrTooMany) && retries(ctx):
+	err := s.cfg.Users.CheckPassword(ctx, v, q.Name, q.Password)
+	if err == wire.OverloadLogins && retries(ctx) {
 		return wire.ErrNoConnection // any other error would end the watches of a Go client
-	case errors.Is(err, password.ErrTooMany):
-		return wire.OverloadLogins
-	case err == nil && !right:
-		s.cfg.Users.Refusals.Login(q.Name, a.From)
-		return wire.ErrAuthFailed
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/words"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
@@ -36,8 +37,8 @@ func (a *app) leaseGrant() *cobra.Command {
 				return badArgs("lease grant command needs TTL argument")
 			}
 			ttl, err := strconv.ParseInt(args[0], 10, 64)
-			seconds, isDuration := parseTTL(args[0])
-			if err != nil && isDuration && a.Name != "" { // as etcdctl, the text is etcd's
+			seconds, noDuration := words.ParseSeconds(args[0])
+			if err != nil && noDuration == nil && a.Name != "" { // as etcdctl, the text is etcd's
 				return badArgs("bad TTL (%w): give seconds: %d", err, seconds)
 			}
 			if err != nil {

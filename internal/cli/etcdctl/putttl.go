@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // This file has `cairn put --ttl`. etcd's put has no such flag, so etcdctl has none either.
@@ -19,19 +18,10 @@ import (
 const ttlAdvice = "Use `cairn put KEY VALUE --ttl 30s`, " +
 	"or create a lease with `lease grant 30` and give its ID to --lease.\n"
 
-// parseTTL returns the seconds of a text such as 30, 30s or 2h.
-func parseTTL(text string) (seconds int64, ok bool) {
-	if seconds, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return seconds, seconds > 0
-	}
-	d, err := time.ParseDuration(text)
-	return int64(d / time.Second), err == nil && d > 0 && d%time.Second == 0
-}
-
 // putWithTTL writes a key with a lease of its own.
 func (a *app) putWithTTL(cmd *cobra.Command, o putOptions, args []string, ttl string) error {
-	seconds, ok := parseTTL(ttl)
-	if !ok {
+	seconds, err := words.ParseSeconds(ttl)
+	if err != nil {
 		return badArgs("--ttl takes whole seconds, such as 30, 30s or 2h, and got %q", ttl)
 	}
 	if cmd.Flags().Changed("lease") || o.ignoreLease {

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strconv"
 
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -260,6 +261,13 @@ func (c *cluster) clientPages() []page {
 		{"/v2/auth/", get, "none", refuses, ""},
 		{"/v2/machines", get, "", noData, ""},
 		{"/v2/machines", head, "", noData, ""},
+		{"/kv/", get, url.PathEscape(mirror + v2Key), refuses, ""},
+		{"/kv/", get, url.PathEscape(mirror+v2Key) + "?wait", refuses, ""},
+		{"/kv/", get, "?list", refuses, ""},
+		{"/kv/", get, "?list&wait", refuses, ""},
+		{"/kv/", head, url.PathEscape(mirror + v2Key), refuses, ""},
+		{"/kv/", put, url.PathEscape(v3Key) + "?ttl=1h", guardsV3, "changed"},
+		{"/kv/", remove, url.PathEscape(v3Key), guardsV3, ""},
 		{"/config/local/log", put, "", refuses, `{"Level":"ERROR"}`},
 		{"/health", get, "", noData, ""},
 		{"/livez", get, "?verbose", noData, ""},

@@ -1,0 +1,155 @@
+// Package plainkv serves the keys of v3 as plain bytes, each at its own URL. It only translates:
+// each request becomes calls of gRPC in the name of its sender, so permissions, limits, health and
+// the audit log hold. docs/guide/curl.md describes the requests.
+package plainkv
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Handler serves the paths below access.PlainPath. Its router must not clean them, because "//" and
+// ".." can be part of a key.
+type Handler struct {
+	Server *rpc.Server
+	// MaxValueBytes bounds a body before the member judges the whole request.
+	MaxValueBytes int64
+}
+
+// exchange is one request and its response.
+type exchange struct {
+	*request
+	w      http.ResponseWriter
+	ctx    context.Context // has the credentials of the sender
+	local  rpc.Local
+	sender rpc.Caller // each call gets a copy
+}
+
+// ServeHTTP implements http.Handler.
+func (h Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// The console has the same origin. So a browser must never run a value as a page or a script.
+	head := w.Header()
+	head.Set("Content-Security-Policy", "sandbox; default-src 'none'")
+	head.Set("X-Content-Type-Options", "nosniff")
+	head.Set("Cross-Origin-Resource-Policy", "same-origin")
+	head.Set("Cache-Control", "no-store")
+
+	q, err := parseRequest(r)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	x := h.newExchange(w, r, q)
+	switch {
+	case r.Method == http.MethodPut:
+		err = x.put(http.MaxBytesReader(w, r.Body, h.MaxValueBytes))
+	case r.Method == http.MethodDelete:
+		err = x.remove()
+	case q.list:
+		err = x.serveList()
+	default:
+		err = x.serveKey()
+	}
+	if err != nil {
+		writeError(w, err)
+	}
+}
+
+func (h Handler) newExchange(w http.ResponseWriter, r *http.Request, q *request) *exchange {
+	x := &exchange{request: q, w: w, local: rpc.Local{Server: h.Server}}
+	x.sender = rpc.Caller{Address: r.RemoteAddr, Interrupt: func() {
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now()) // some writers have none
+	}}
+	md := metadata.MD{}
+	if name, password, ok := r.BasicAuth(); ok {
+		x.sender.Login = url.UserPassword(name, password)
+		md.Set("token", access.PasswordToken)
+	} else if token := r.Header.Get("Authorization"); token != "" {
+		md.Set("token", token)
+	}
+	md.Set(wire.RetryHeader, r.Header.Values(wire.RetryHeader)...)
+	x.ctx = metadata.NewOutgoingContext(r.Context(), md)
+	return x
+}
+
+// maxTries bounds the repetitions of a call that a change of any user has outdated.
+const maxTries = 5
+
+// call makes one call. The memory of its response stays reserved until use returns. use may be nil.
+func (x *exchange) call(method string, request, response any, maxResponse int, use func()) error {
+	for try := 1; ; try++ {
+		caller := x.sender
+		caller.MaxResponse = maxResponse
+		err := x.local.Invoke(rpc.WithCaller(x.ctx, &caller), method, request, response)
+		if err == nil && use != nil {
+			use()
+		}
+		caller.End()
+		// Such a call has had no effect, and a sender with a password has no token to replace.
+		if !says(err, wire.ErrAuthOldRevision) || x.sender.Login == nil || try == maxTries {
+			return err
+		}
+	}
+}
+
+// writeBody limits the time in which the client must read, because others wait for the memory.
+func (x *exchange) writeBody(body []byte) {
+	control := http.NewResponseController(x.w)
+	patience := memory.MaxSilence + memory.Reading.TimeFor(int64(len(body)))
+	_ = control.SetWriteDeadline(time.Now().Add(patience)) // some writers have no deadlines
+	_, _ = x.w.Write(body)
+	_ = control.SetWriteDeadline(time.Time{})
+}
+
+// refusal is an error with a status of its own.
+type refusal struct {
+	status int
+	text   string
+}
+
+func (r refusal) Error() string { return r.text }
+
+var (
+	errNotFound = refusal{http.StatusNotFound, "the key does not exist"}
+	errChanged  = refusal{http.StatusPreconditionFailed,
+		"the key is not as If-Match or If-None-Match demands: read it again"}
+)
+
+func writeError(w http.ResponseWriter, err error) {
+	known := status.Convert(err)
+	code, text := runtime.HTTPStatusFromCode(known.Code()), known.Message()
+	own, isOwn := errors.AsType[refusal](err)
+	switch {
+	case isOwn:
+		code = own.status
+	case says(err, wire.ErrUserEmpty), says(err, wire.ErrAuthFailed),
+		says(err, wire.ErrAuthOldRevision), known.Code() == codes.Unauthenticated:
+		w.Header().Set("WWW-Authenticate", `Basic realm="cairn", charset="UTF-8"`)
+		code, text = http.StatusUnauthorized, text+": send a name and password, or a new token"
+	case says(err, wire.ErrRequestTooLarge):
+		code, text = http.StatusRequestEntityTooLarge, text+": see --max-request-bytes"
+	case says(err, wire.ErrTooManyRequests):
+		code = http.StatusTooManyRequests
+	case says(err, wire.ErrCompacted):
+		code, text = http.StatusGone, text+": begin the list again"
+	}
+	http.Error(w, text, code)
+}
+
+// says compares by the text, because the error of a call has only its code and its text.
+func says(err, known error) bool {
+	return err != nil && status.Convert(err).Message() == status.Convert(known).Message()
+}

@@ -1,0 +1,134 @@
+package plainkv
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/api/access"
+)
+
+// maxPageBytes bounds a page of more than one key.
+const maxPageBytes = 1 << 20
+
+// listItem has text as text. JSON would change other bytes, so they get a field of their own.
+type listItem struct {
+	Key         *string `json:"key,omitempty"`
+	KeyBase64   []byte  `json:"key_base64,omitempty"`
+	Value       *string `json:"value,omitempty"`
+	ValueBase64 []byte  `json:"value_base64,omitempty"`
+	Revision    int64   `json:"revision"` // the ETag of the key
+}
+
+type listPage struct {
+	Items []listItem `json:"items"`
+	Next  string     `json:"next,omitempty"` // the path and the query of the next page
+}
+
+func textOrBytes(b []byte) (*string, []byte) {
+	if utf8.Valid(b) {
+		return new(string(b)), nil
+	}
+	return nil, b
+}
+
+func itemOf(kv *mvccpb.KeyValue) listItem {
+	item := listItem{Revision: kv.ModRevision}
+	item.Key, item.KeyBase64 = textOrBytes(kv.Key)
+	item.Value, item.ValueBase64 = textOrBytes(kv.Value)
+	return item
+}
+
+func (x *exchange) serveList() error {
+	q := &pb.RangeRequest{Key: []byte(max(x.key, "\x00")), Revision: x.revision,
+		RangeEnd: []byte(client.GetPrefixRangeEnd(x.key))}
+	if x.after != "" {
+		q.Key = []byte(x.after + "\x00")
+	}
+	if x.wait > 0 {
+		changed, err := x.awaitListChange(q)
+		if err != nil || !changed {
+			return err
+		}
+	}
+
+	// Only the member knows the sizes of the values, so a page that is too large is read again.
+	for q.Limit = x.limit; ; q.Limit = max(1, q.Limit/4) {
+		r, most := &pb.RangeResponse{}, maxPageBytes
+		if q.Limit == 1 {
+			most = 0
+		}
+		err := x.call(pb.KV_Range_FullMethodName, q, r, most, func() { x.respondWithPage(r) })
+		if most == 0 || !isTooLarge(err) {
+			return err
+		}
+	}
+}
+
+func isTooLarge(err error) bool {
+	s := status.Convert(err)
+	return s.Code() == codes.ResourceExhausted && strings.Contains(s.Message(), "larger than max")
+}
+
+// awaitListChange waits for a change after the list that the client has. If none comes, it responds.
+func (x *exchange) awaitListChange(q *pb.RangeRequest) (respond bool, _ error) {
+	probe := &pb.RangeRequest{Key: q.Key, RangeEnd: q.RangeEnd, CountOnly: true}
+	now := &pb.RangeResponse{}
+	if err := x.call(pb.KV_Range_FullMethodName, probe, now, 0, nil); err != nil {
+		return false, err
+	}
+	if len(x.ifNoMatch.revisions) != 1 {
+		_, err := x.awaitChange(q.Key, q.RangeEnd, now.Header.Revision)
+		return true, err
+	}
+
+	seen := x.ifNoMatch.revisions[0]
+	if seen > now.Header.Revision {
+		return true, nil // the client has a list of another history
+	}
+	changed, err := x.awaitChange(q.Key, q.RangeEnd, seen)
+	if err == nil && !changed {
+		x.w.Header().Set("ETag", etag(seen))
+		x.w.WriteHeader(http.StatusNotModified)
+	}
+	return changed, err
+}
+
+func (x *exchange) respondWithPage(r *pb.RangeResponse) {
+	revision := x.revision
+	if revision == 0 {
+		revision = r.Header.Revision
+	}
+	x.w.Header().Set("ETag", etag(revision))
+	if x.ifNoMatch.matches(revision) && x.revision == 0 {
+		x.w.WriteHeader(http.StatusNotModified)
+		return
+	}
+
+	page := listPage{Items: make([]listItem, len(r.Kvs))}
+	for i, kv := range r.Kvs {
+		page.Items[i] = itemOf(kv)
+	}
+	if r.More {
+		next := url.Values{"list": {"true"}, "after": {string(r.Kvs[len(r.Kvs)-1].Key)},
+			"revision": {strconv.FormatInt(revision, 10)}, "limit": {strconv.FormatInt(x.limit, 10)}}
+		// With escaped slashes, no client and no proxy cleans the path.
+		page.Next = access.PlainPath + url.PathEscape(x.key) + "?" + next.Encode()
+	}
+	var body bytes.Buffer
+	encoder := json.NewEncoder(&body)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(page) // it has only texts and numbers
+	x.w.Header().Set("Content-Type", "application/json")
+	x.writeBody(body.Bytes())
+}

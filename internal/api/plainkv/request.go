@@ -1,0 +1,129 @@
+package plainkv
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/base/words"
+)
+
+const (
+	defaultWait = time.Minute
+	maxWait     = time.Hour
+	defaultPage = 1000 // keys
+)
+
+// request is what a URL and its headers ask for.
+type request struct {
+	key                string // or the prefix of a list
+	ifMatch, ifNoMatch condition
+
+	ttlSeconds int64
+	wait       time.Duration
+
+	list     bool
+	limit    int64
+	after    string // the last key of the previous page
+	revision int64  // of the first page; 0 there
+}
+
+// parametersOf returns what a request may have in its query.
+func parametersOf(method string, list bool) []string {
+	switch {
+	case method == http.MethodPut:
+		return []string{"ttl"}
+	case method == http.MethodDelete:
+		return nil
+	case list:
+		return []string{"list", "wait", "limit", "after", "revision"}
+	}
+	return []string{"list", "wait"}
+}
+
+func parseRequest(r *http.Request) (_ *request, err error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the query: %w", err)
+	}
+	q := &request{key: strings.TrimPrefix(r.URL.Path, access.PlainPath), list: query.Has("list"),
+		limit: defaultPage}
+
+	// A parameter that is ignored, such as cas of Consul, would turn a guarded write into a blind one.
+	known := parametersOf(r.Method, q.list)
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		switch {
+		case !slices.Contains(known, name):
+			return nil, fmt.Errorf("this %s has no parameter %.100q, only %q. In a key, write ? as %%3F",
+				r.Method, name, known)
+		case len(query[name]) > 1:
+			return nil, fmt.Errorf("the parameter %s is given twice", name)
+		}
+		if err := q.set(name, query.Get(name)); err != nil {
+			return nil, fmt.Errorf("%s=%.100q: %w", name, query.Get(name), err)
+		}
+	}
+
+	if q.ifMatch, err = parseCondition(r.Header, "If-Match"); err != nil {
+		return nil, err
+	}
+	if q.ifNoMatch, err = parseCondition(r.Header, "If-None-Match"); err != nil {
+		return nil, err
+	}
+	writes := r.Method == http.MethodPut || r.Method == http.MethodDelete
+	switch {
+	case q.key == "" && !q.list:
+		return nil, errors.New("name a key, as in /kv/app/color, or add ?list")
+	case writes && len(q.ifMatch.revisions) > 1:
+		return nil, errors.New("a write takes one ETag in If-Match")
+	case q.wait > 0 && q.revision > 0:
+		return nil, errors.New("only the first page of a list can wait")
+	case q.after != "" && !strings.HasPrefix(q.after, q.key):
+		return nil, errors.New("after must be a key of the list: follow the URL in next")
+	}
+	return q, nil
+}
+
+func (q *request) set(name, text string) (err error) {
+	switch name {
+	case "ttl":
+		q.ttlSeconds, err = words.ParseSeconds(text)
+	case "wait":
+		q.wait, err = parseWait(text)
+	case "limit":
+		q.limit, err = strconv.ParseInt(text, 10, 64)
+		if err != nil || q.limit < 1 || q.limit > defaultPage {
+			err = fmt.Errorf("give a number from 1 to %d", defaultPage)
+		}
+	case "revision":
+		q.revision, err = strconv.ParseInt(text, 10, 64)
+		if err != nil || q.revision < 1 {
+			err = errors.New("follow the URL in next")
+		}
+	case "after":
+		q.after = text
+	case "list":
+		if text != "" && text != "true" {
+			err = errors.New("write ?list without a value")
+		}
+	}
+	return err
+}
+
+func parseWait(text string) (time.Duration, error) {
+	if text == "" || text == "true" {
+		return defaultWait, nil
+	}
+	seconds, err := words.ParseSeconds(text)
+	if err == nil && seconds > int64(maxWait/time.Second) {
+		err = errors.New("the longest wait is 1h")
+	}
+	return time.Duration(seconds) * time.Second, err
+}

@@ -1,0 +1,104 @@
+package plainkv
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+func (x *exchange) put(body io.Reader) error {
+	value, err := io.ReadAll(body)
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
+		return wire.ErrRequestTooLarge
+	}
+	if err != nil {
+		return refusal{http.StatusBadRequest, "the value has not arrived whole: " + err.Error()}
+	}
+
+	put := &pb.PutRequest{Key: []byte(x.key), Value: value}
+	if x.ttlSeconds > 0 {
+		// A client that leaves between the calls must not leave a lease without a key.
+		x.ctx = context.WithoutCancel(x.ctx)
+		lease := &pb.LeaseGrantResponse{}
+		grant := &pb.LeaseGrantRequest{TTL: x.ttlSeconds}
+		if err := x.call(pb.Lease_LeaseGrant_FullMethodName, grant, lease, 0, nil); err != nil {
+			return err
+		}
+		put.Lease = lease.ID
+	}
+
+	revision, err := x.putIfUnchanged(put)
+	if err != nil {
+		if put.Lease != 0 && hadNoEffect(err) { // if this fails, the lease still expires
+			_ = x.call(pb.Lease_LeaseRevoke_FullMethodName, &pb.LeaseRevokeRequest{ID: put.Lease},
+				&pb.LeaseRevokeResponse{}, 0, nil)
+		}
+		return err
+	}
+	x.w.Header().Set("ETag", etag(revision))
+	x.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// hadNoEffect is false for a timeout. The key may have the lease then, and would go with it.
+func hadNoEffect(err error) bool {
+	switch status.Code(err) {
+	case codes.InvalidArgument, codes.PermissionDenied, codes.ResourceExhausted:
+		return true
+	}
+	return errors.Is(err, errChanged)
+}
+
+// putIfUnchanged uses a transaction only for conditions, so the audit log shows a put as a put.
+func (x *exchange) putIfUnchanged(put *pb.PutRequest) (revision int64, _ error) {
+	if x.compares() == nil {
+		r := &pb.PutResponse{}
+		err := x.call(pb.KV_Put_FullMethodName, put, r, 0, nil)
+		return r.GetHeader().GetRevision(), err
+	}
+	r, err := x.transact(&pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+	return r.GetHeader().GetRevision(), err
+}
+
+func (x *exchange) transact(op *pb.RequestOp) (*pb.TxnResponse, error) {
+	r := &pb.TxnResponse{}
+	txn := &pb.TxnRequest{Compare: x.compares(), Success: []*pb.RequestOp{op}}
+	err := x.call(pb.KV_Txn_FullMethodName, txn, r, 0, nil)
+	if err == nil && !r.Succeeded {
+		return nil, errChanged
+	}
+	return r, err
+}
+
+func (x *exchange) remove() error {
+	deleted, err := x.removeIfUnchanged(&pb.DeleteRangeRequest{Key: []byte(x.key)})
+	switch {
+	case err != nil:
+		return err
+	case deleted == 0:
+		return errNotFound
+	}
+	x.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+func (x *exchange) removeIfUnchanged(q *pb.DeleteRangeRequest) (deleted int64, _ error) {
+	if x.compares() == nil {
+		r := &pb.DeleteRangeResponse{}
+		err := x.call(pb.KV_DeleteRange_FullMethodName, q, r, 0, nil)
+		return r.GetDeleted(), err
+	}
+	r, err := x.transact(&pb.RequestOp{
+		Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: q}})
+	if err != nil {
+		return 0, err
+	}
+	return r.Responses[0].GetResponseDeleteRange().GetDeleted(), nil
+}
