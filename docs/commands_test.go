@@ -73,7 +73,7 @@ func TestCommandsOfTheQuickStart(t *testing.T) {
 // The reader of these pages has a server that runs.
 func TestCommandsOfGuides(t *testing.T) {
 	t.Parallel()
-	guides := []string{"guide/proxy.md", "guide/v2.md",
+	guides := []string{"guide/proxy.md", "guide/v2.md", "guide/curl.md",
 		"guide/concepts.md", "zh/guide/ctl2.md"}
 	recipes, err := filepath.Glob("cookbook/[a-z]*.md") // the Chinese ones have the same commands
 	require.NoError(t, err)
