@@ -119,6 +119,11 @@ func (r *recovery) copyDisk(m *process.Member) savedState {
 	s := savedState{m.Dir + ".copy", maps.Clone(r.model)}
 	m.Kill()
 	run(r.t, "cp", "-a", "--sparse=always", m.Dir, s.path)
+	// Unlike cp, a snapshot of the disk keeps the birth of this file. A member only replaces it.
+	const progress = "/member/progress"
+	if _, err := os.Stat(m.Dir + progress); err == nil {
+		run(r.t, "ln", "-f", m.Dir+progress, s.path+progress)
+	}
 	return s
 }
 

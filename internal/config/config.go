@@ -51,11 +51,8 @@ type Config struct {
 	Discovery DiscoveryConfig
 	// ForceNewCluster removes all other members from the cluster and keeps all data. It is for
 	// one start after the majority of the members was lost. Start refuses it while a majority
-	// answers.
+	// answers, and ignores it if the last start had it, too.
 	ForceNewCluster bool
-	// ForceNewClusterOnce ignores ForceNewCluster if the last start had it, too. Set it if the
-	// option comes from a place where it may be forgotten, such as a file.
-	ForceNewClusterOnce bool
 	// TakeOver says what to do if there are two versions of the data after a take-over, because an
 	// etcd has run on its data or member/ was replaced: "keep" the data that this member has
 	// served, or use the other ones "again". If it is empty, Start returns an error.

@@ -34,7 +34,7 @@ type Env struct {
 	NoWindow bool
 	// Misread changes commands before this member applies them, as faulty memory does.
 	Misread func(command []byte) []byte
-	// Clock is the wall clock of the archive and of the local history.
+	// Clock is the wall clock of the archive, the local history and a raise of the revision.
 	Clock func() time.Time
 	// LeaseClock lets time pass for leases in the tests of users. It may be nil.
 	LeaseClock leaseclock.Clock

@@ -15,6 +15,19 @@ var peerProgressForm = summed{"progress 1", "\n"}
 type peerProgress struct {
 	Cluster cluster.ID         `json:"cluster"`
 	Others  []cluster.Progress `json:"others"`
+	// Birth is that of the file that the member has written. The file is replaced all the time, so
+	// it also shows an old content that was written over a newer file.
+	Birth vfs.Birth `json:"birth,omitempty"`
+}
+
+// Copied reports whether it is certain that the files are not those that the member has written.
+func (d Dir) Copied() bool {
+	var p peerProgress
+	path, err := d.memberFile(peerProgressFile)
+	if err != nil || peerProgressForm.read(d, path, &p) != nil {
+		return false // PeerProgress reports it
+	}
+	return p.Birth.Differs(vfs.BirthOf(d.fs(), path))
 }
 
 // PeerProgress returns what SavePeerProgress has stored for a cluster, or nothing.
@@ -29,7 +42,13 @@ func (d Dir) PeerProgress(of cluster.ID) ([]cluster.Progress, error) {
 
 // SavePeerProgress stores how far the other members have come.
 func (d Dir) SavePeerProgress(of cluster.ID, others []cluster.Progress) error {
-	return peerProgressForm.writeMember(d, peerProgressFile, peerProgress{of, others})
+	path, err := d.memberFile(peerProgressFile)
+	if err != nil {
+		return err
+	}
+	return vfs.ReplaceBornFile(d.fs(), path, func(birth vfs.Birth) ([]byte, error) {
+		return peerProgressForm.encode(peerProgress{of, others, birth})
+	})
 }
 
 func (d Dir) putMemberFile(name, content string) error {

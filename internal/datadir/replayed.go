@@ -65,7 +65,7 @@ func (r *restore) fromReplay(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.Cluster, r.Raise, r.Source = got.Cluster, got.Raise, got.Source
+		r.Cluster, r.Raise, r.Source = got.Cluster, machine.Raise{By: got.Raise}, got.Source
 		r.Offer = r.Offer && !got.Promoted
 		r.result = &Restored{Keys: got.Machine.View().KV.Keys()}
 		return r.giveToCluster(got.Machine)

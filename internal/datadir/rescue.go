@@ -183,8 +183,7 @@ func (r *rescue) notes(v *machine.View) (out []string) {
 		note("The entries %d to %d are lost.", v.Applied+1, r.log.Last)
 	}
 	if r.logErr != nil || r.log.Last != v.Applied || len(v.Cluster.Members()) > 1 {
-		note("Acknowledged writes after revision %d may be missing. If clients may know a later "+
-			"revision, restore again with --bump-revision and --mark-compacted.", v.KV.Rev())
+		note("Acknowledged writes after revision %d may be missing.", v.KV.Rev())
 	}
 	if len(v.Cluster.Members()) > 1 {
 		note("Another member of the old cluster may have more: compare them with \"cairn verify\".")

@@ -45,8 +45,8 @@ type Restoration struct {
 	Cluster cluster.ID
 	// Members are all members of the new cluster. Each of them restores the same file by itself.
 	Members []cluster.Member
-	// Raise is added to the revision. If it is not 0, all history is compacted.
-	Raise uint64
+	// Raise says how the revision grows.
+	Raise machine.Raise
 	// Source names where the data come from, for history.Point. It may be empty.
 	Source string
 	// Offer leaves it to the member's start whether it uses the data: see Dir.Offer.

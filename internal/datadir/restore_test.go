@@ -128,14 +128,14 @@ func TestRestoreRaisesTheRevision(t *testing.T) {
 	fs, _ := withBackup(t)
 	d := Dir{FS: fs, Path: "/data"}
 	r := restoration(newMembers("a")...)
-	r.Raise = 1000
+	r.Raise.By = 1000
 	done, err := d.Restore(context.Background(), r)
 	require.NoError(t, err)
 	require.Equal(t, &Restored{Keys: 30, Revision: 1033, Leases: 1, History: done.History}, done)
 	v, _ := opened(t, d)
 	require.EqualValues(t, 1033, v.KV.CompactRev())
 
-	r.Raise = 1 << 63
+	r.Raise.By = 1 << 63
 	_, err = Dir{FS: fs, Path: "/other"}.Restore(context.Background(), r)
 	require.ErrorContains(t, err, "cannot be raised")
 }
@@ -302,7 +302,7 @@ func FuzzRestore(f *testing.F) {
 		require.NoError(t, vfs.WriteFile(fs, "/backup.db", data))
 		d := Dir{FS: fs, Path: "/data"}
 		r := restoration(newMembers("a", "b")...)
-		r.SkipSum, r.Raise = true, raise
+		r.SkipSum, r.Raise.By = true, raise
 		done, err := d.Restore(t.Context(), r)
 		if err != nil {
 			require.Equal(t, []string{"/backup.db"}, everything(t, fs, "/"))

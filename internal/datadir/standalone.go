@@ -16,6 +16,15 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
+// Alone has the options of StandAlone.
+type Alone struct {
+	// Raise raises the revision above those of the lost writes, and compacts all history. Restored
+	// data that still wait for their raise get it in any case.
+	Raise bool
+	// Clock is as for machine.RaiseRevision.
+	Clock int64
+}
+
 // StandAlone makes a member the only one of its cluster, with all its data: --force-new-cluster
 // asks for it after most members are lost. It appends entries to the log that remove all other
 // members.
@@ -25,7 +34,7 @@ import (
 //
 // The forced cluster begins a history, unless the upgrade is unfinished. holds belongs to applied.
 func StandAlone(
-	log *wal.Log, rec *wal.Recovered, applied *cluster.View, holds history.Position,
+	log *wal.Log, rec *wal.Recovered, applied *cluster.View, holds history.Position, o Alone,
 ) error {
 	me := cluster.ID(rec.Metadata.NodeID)
 	members, err := membersAt(applied, rec.Entries)
@@ -34,12 +43,18 @@ func StandAlone(
 	}
 	next := rec.Start.Index + uint64(len(rec.Entries))
 	var entries []*raftpb.Entry
-	if machine.PositionAfter(holds, rec.Entries, math.MaxUint64).History != nil {
+	command := func(body []byte) {
 		next++
-		begin := &wire.Command{ID: rand.Uint64(), Kind: wire.KindRange,
-			Body: machine.BeginHistory(history.Forced)}
+		c := &wire.Command{ID: rand.Uint64(), Kind: wire.KindRange, Body: body}
 		entries = append(entries, &raftpb.Entry{Type: raftpb.EntryNormal.Enum(), Index: new(next),
-			Term: new(rec.HardState.GetTerm()), Data: wire.AppendCommand(nil, begin)})
+			Term: new(rec.HardState.GetTerm()), Data: wire.AppendCommand(nil, c)})
+	}
+	last := machine.PositionAfter(holds, rec.Entries, math.MaxUint64).History
+	if last != nil {
+		command(machine.BeginHistory(history.Forced))
+	}
+	if o.Raise || last.RaiseDue() {
+		command(machine.RaiseRevision(o.Clock))
 	}
 	add := func(kind raftpb.ConfChangeType, id cluster.ID, context any) error {
 		cc := &raftpb.ConfChange{Type: kind.Enum(), NodeId: new(uint64(id))}

@@ -25,7 +25,7 @@ func TestCopyOfAMemberWithTheDefaultURLStandsAlone(t *testing.T) {
 	log, err := wal.Create(vfstest.NewMemory(), "/wal", rec.Metadata,
 		wal.Options{SegmentSize: 4096})
 	require.NoError(t, err)
-	require.NoError(t, StandAlone(log, rec, table.View(), history.Position{}))
+	require.NoError(t, StandAlone(log, rec, table.View(), history.Position{}, Alone{}))
 	require.NoError(t, log.Close())
 
 	for _, e := range rec.Entries {

@@ -42,14 +42,23 @@ func (s summed) read(d Dir, path string, value any) error {
 	return nil
 }
 
+// encode returns the content of the file.
+func (s summed) encode(value any) ([]byte, error) {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	body = append(body, s.end...)
+	return append([]byte(s.head(body)+"\n"), body...), nil
+}
+
 // write replaces the file durably.
 func (s summed) write(d Dir, path string, value any) error {
-	body, err := json.Marshal(value)
+	content, err := s.encode(value)
 	if err != nil {
 		return err
 	}
-	body = append(body, s.end...)
-	return d.putFile(path, s.head(body)+"\n"+string(body))
+	return d.putFile(path, string(content))
 }
 
 // readMember is read for a name in the directory of the member.

@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/survey"
@@ -40,6 +41,8 @@ type Start struct {
 	// Cluster has Members only as long as the log has none.
 	Cluster *bootstrap.Cluster
 	place   ownPlace
+	// ClockRevision is the revision that a restore or a recovery leads to.
+	ClockRevision int64
 
 	// Apply sets Dropped to the peer URLs of the members before this start has removed the others.
 	Dropped []string
@@ -74,11 +77,16 @@ func (p *Process) Plan(
 	if err != nil {
 		return nil, err
 	}
+	if decision.OlderCopy && facts.Copied {
+		p.Log.Warn("the files of this member are a copy, and may lack writes that it has " +
+			"acknowledged: it votes when it has heard all voters")
+	}
 	place := p.placeOf(found, c)
 	if facts.HasLog {
 		c.Members = p.recallMembers(ctx, found.Log)
 	}
-	return &Start{Decision: decision, Cluster: c, place: place}, nil
+	return &Start{Decision: decision, Cluster: c, place: place,
+		ClockRevision: p.clockRevision()}, nil
 }
 
 // localFacts also returns the cluster, if the log or a joiner knows it.
@@ -87,7 +95,7 @@ func (p *Process) localFacts(
 ) (Facts, *bootstrap.Cluster, error) {
 	cfg := p.Config
 	f := Facts{Autopilot: cfg.Autopilot.Enabled, Recovering: cfg.Env().Recovering,
-		Force: cfg.ForceNewCluster, ForceOnce: cfg.ForceNewClusterOnce, HasLog: found.Log != nil}
+		Force: cfg.ForceNewCluster, HasLog: found.Log != nil}
 	if !f.HasLog {
 		f.StrayData = findStrayData(cfg, p.Log)
 		if joined != nil {
@@ -99,10 +107,17 @@ func (p *Process) localFacts(
 	if err != nil {
 		return f, nil, err
 	}
-	f.ForcedBefore = f.ForceOnce && cfg.Dir().Forced()
+	f.ForcedBefore = f.Force && cfg.Dir().Forced()
+	f.Copied = cfg.Dir().Copied() && canAwaitVoters(found.Holds, members)
 	f.Removal = checkRemoval(found)
 	return f, &bootstrap.Cluster{ID: cluster.ID(found.Log.Metadata.ClusterID),
 		Me: cluster.Member{ID: cluster.ID(found.Log.Metadata.NodeID)}, Members: members}, nil
+}
+
+// canAwaitVoters reports whether the wait of an older copy has a purpose and an end. An etcd is no
+// witness, and nor is a cairn before the end of its upgrade.
+func canAwaitVoters(holds history.Position, members []cluster.Member) bool {
+	return len(cluster.Voters(members)) > 1 && holds.History != nil && !holds.History.Log.Etcd
 }
 
 // Apply carries a decision out on the open log. It notes force-new-cluster last: if a crash comes
@@ -115,8 +130,12 @@ func (p *Process) Apply(start *Start, log *wal.Log, read *wal.Recovered, v *mach
 		p.Log.Warn("the cluster has a quorum again: starting without a recovery")
 	}
 	if start.IgnoresForce {
-		p.Log.Warn("ignoring force-new-cluster, because the last start had it, too: remove it " +
-			"from the file or the environment. It acts again after one start without it")
+		p.Log.Warn("ignoring force-new-cluster, because the last start had it, too: remove " +
+			"the option. It acts again after one start without it")
+	}
+	if (start.Mode == Recover || v.RaiseDue()) && start.ClockRevision <= v.KV.Rev() {
+		p.Log.Warn("the clock is behind the revision, so a second restore of these data can "+
+			"repeat revisions: check the clock", "revision", v.KV.Rev())
 	}
 	if start.Mode == Force || start.Mode == Recover {
 		p.Log.Warn("forcing a new cluster of this member alone: " +
@@ -124,7 +143,9 @@ func (p *Process) Apply(start *Start, log *wal.Log, read *wal.Recovered, v *mach
 		if err := p.noteDropped(start, read, v); err != nil {
 			return err
 		}
-		if err := datadir.StandAlone(log, read, v.Cluster, v.Position()); err != nil {
+		// etcd's option keeps etcd's result.
+		alone := datadir.Alone{Raise: start.Mode == Recover, Clock: start.ClockRevision}
+		if err := datadir.StandAlone(log, read, v.Cluster, v.Position(), alone); err != nil {
 			return err
 		}
 	}

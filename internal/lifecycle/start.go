@@ -33,10 +33,11 @@ type Facts struct {
 	Autopilot  bool
 	Recovering bool // "cairn recover" has restarted the member
 	Force      bool // force-new-cluster is set
-	ForceOnce  bool // in a file or a variable
 
 	HasLog       bool
 	ForcedBefore bool // the last start had force-new-cluster
+	// Copied is set if the files are a copy, and the other voters can tell how old it is.
+	Copied bool
 	// Removal is set if the member has stored its removal, or may have.
 	Removal error
 	// Unreachable is set if the TLS options let none of the other voters connect.
@@ -77,8 +78,8 @@ func Decide(f Facts) (Decision, error) {
 	if !f.HasLog {
 		return decideFirstStart(f)
 	}
-	forceIsSpent := f.ForceOnce && f.ForcedBefore
-	forces := f.Force && !forceIsSpent && !f.Recovering
+	// A forgotten option would remove the members that have joined since, and lose their writes.
+	forces := f.Force && !f.ForcedBefore && !f.Recovering
 	switch {
 	case f.Removal != nil && !forces: // it may have come after "cairn recover" has made its plan
 		return Decision{}, f.Removal
@@ -97,8 +98,8 @@ func Decide(f Facts) (Decision, error) {
 	case f.Witnesses.Refusal != nil:
 		return Decision{}, f.Witnesses.Refusal
 	}
-	return Decision{Mode: Restart, OlderCopy: f.Witnesses.Older, QuorumReturned: f.Recovering,
-		IgnoresForce: f.Force}, nil
+	return Decision{Mode: Restart, OlderCopy: f.Witnesses.Older || f.Copied,
+		QuorumReturned: f.Recovering, IgnoresForce: f.Force}, nil
 }
 
 func decideFirstStart(f Facts) (Decision, error) {

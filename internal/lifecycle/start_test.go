@@ -15,10 +15,9 @@ import (
 
 // recordedFacts returns the local facts of a row in testdata/starts.txt.
 func recordedFacts(autopilot, data, removal, force string) Facts {
-	inFile := strings.HasPrefix(force, "file")
 	return Facts{Autopilot: autopilot == "on", HasLog: data == "log",
-		Recovering: force == "recover", Force: inFile || strings.HasPrefix(force, "flag"),
-		ForceOnce: inFile, ForcedBefore: strings.HasSuffix(force, "-again"),
+		Recovering: force == "recover", Force: strings.HasPrefix(force, "flag"),
+		ForcedBefore: strings.HasSuffix(force, "-again"),
 		Removal: map[string]error{"own": errors.New("removed"),
 			"damaged": errors.New("removal-unknown")}[removal]}
 }
@@ -80,7 +79,7 @@ func TestDecideFollowsTheRecord(t *testing.T) {
 		}
 		require.ElementsMatch(t, row[5:], resultWords(d, err), line)
 	}
-	require.Greater(t, rows, 200)
+	require.Greater(t, rows, 140)
 }
 
 func TestAutopilotBootstrapsNothingBesideLeftovers(t *testing.T) {

@@ -58,6 +58,8 @@ type Settings struct {
 	// RedirectClients lets a member that cannot serve send its clients away (--redirect-clients).
 	RedirectClients bool
 	Autopilot       Autopilot
+	// ClockRevision is the clock for machine.RaiseRevision, as of the start of the member.
+	ClockRevision int64
 }
 
 // Config is what a Replica starts with.
@@ -113,7 +115,7 @@ func (c *Config) node() node.Config {
 		Entries:    c.Entries,
 		Applied:    c.View.Applied,
 		Remembered: c.Remembered,
-		FirstTerm:  c.View.FirstTerm(),
+		FirstTerm:  c.View.FirstTerm(c.ClockRevision),
 	}
 	n.AcceptOvertaken, n.PairSabotage = c.Sabotage.AcceptOvertaken, c.Sabotage.Pair
 	if sabotage.On(c.Sabotage.ReuseReadIDs) {

@@ -82,6 +82,7 @@ type Replica struct {
 	open      bool          // the cluster knows them, and clients may come
 	dataLost  bool          // DataLost was reported
 	waitsFor  []cluster.ID  // as OlderCopy has reported last
+	raisedIn  uint64        // the last term in which raiseRestored has proposed
 
 	heldConf []*raftpb.ConfChange // of sabotageConf
 }
@@ -119,6 +120,10 @@ func New(cfg Config) (*Replica, error) {
 		ElectionTimeout: r.electionTimeout(), Sabotage: cfg.Sabotage.Autopilot})
 	raft.Priority = r.contacts.Priority
 	if r.node, err = node.New(raft); err != nil {
+		return nil, err
+	}
+	// A member that joins after a recovery may be an etcd, which would skip the raise.
+	if err := r.node.Forget(machine.LastRaise(cfg.Entries)); err != nil {
 		return nil, err
 	}
 	r.judging.tracker = health.New(health.Config{Tick: cfg.Tick,
@@ -368,6 +373,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 // drain takes what raft wants done. It reports whether there may be more.
 func (r *Replica) drain(now time.Duration) (again bool) {
 	d, out := &r.drained, &r.pending
+	r.raiseRestored()
 	r.node.PreferEntries(r.shared.InUse() >= cmp.Or(r.cfg.LargeBytes, largeDatabase))
 	held := r.holdsProposals()
 	r.node.Drain(now, d)
@@ -435,6 +441,7 @@ func (r *Replica) mayPropose() bool {
 
 // propose hands to raft what waits to be proposed.
 func (r *Replica) propose(now time.Duration) {
+	r.raiseRestored()
 	lead := r.node.Status().Leader
 	r.answers = r.shared.Propose(r.node, Route{
 		Etcd: lead != 0 && !r.roster().RunsCairn(lead) &&

@@ -287,6 +287,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 				Token: new(s.bootstrapOptions()).CharterToken()},
 			RedirectClients: cfg.RedirectClients,
 			Archived:        cfg.Archive.URL != "",
+			ClockRevision:   data.plan.ClockRevision,
 		},
 	})
 	return err

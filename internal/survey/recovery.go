@@ -42,8 +42,6 @@ func JudgeRecovery(visits []Visit) Recovery {
 	verdict.compareArchive(me)
 	verdict.judgeAbsent(visits)
 	verdict.judgeReturn(me, reports)
-	verdict.warn("the revision may go back, which misleads Kubernetes and fencing tokens: see " +
-		"docs/guide/recovery.md")
 	return verdict
 }
 

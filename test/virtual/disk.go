@@ -36,6 +36,7 @@ const (
 type disk struct {
 	*vfstest.Faults
 	files *vfstest.Memory
+	birth vfs.Birth // of all files; only a copy of the files changes it
 
 	mu       sync.Mutex
 	repaired chan struct{} // closed by repair, to end the delays that have begun
@@ -53,6 +54,7 @@ func newDisk() *disk { return diskWith(vfstest.NewMemory()) }
 
 func diskWith(files *vfstest.Memory) *disk {
 	d := &disk{Faults: vfstest.NewFaults(files, 0), files: files, repaired: make(chan struct{})}
+	d.birth = 1
 	d.Sleep(d.sleep)
 	d.delay("", 0)
 	return d
@@ -94,6 +96,9 @@ func (d *disk) GetDiskUsage(path string) (pebblevfs.DiskUsage, error) {
 	return pebblevfs.DiskUsage{AvailBytes: free, TotalBytes: volumeBytes}, nil
 }
 
+// Birth implements vfs.BirthKeeper.
+func (d *disk) Birth(string) vfs.Birth { return d.birth }
+
 // fill leaves some bytes free for the paths that contain files. With 0 bytes, their writes fail.
 func (d *disk) fill(files string, free uint64) {
 	d.shortage.Store(&spaceShortage{files, free})
@@ -130,5 +135,7 @@ func (d *disk) crash(oldDir, newDir string) (*disk, error) {
 	} else if vfs.IsNotExist(err) { // a spare may have no file yet
 		err = nil
 	}
-	return diskWith(files), err
+	after := diskWith(files)
+	after.birth = d.birth
+	return after, err
 }

@@ -59,7 +59,7 @@ func (m *Member) URL() string { return m.cluster.url(m.addr, clientPort).String(
 // PeerURL is the peer URL.
 func (m *Member) PeerURL() string { return m.cluster.url(m.addr, peerPort).String() }
 
-// SetClockOffset makes the wall clock wrong that the archive and the local history read.
+// SetClockOffset makes the wall clock wrong that config.Env.Clock stands for.
 func (m *Member) SetClockOffset(d time.Duration) { m.offset.Store(int64(d)) }
 
 // Start starts the member. It does not wait, because a member serves only with a quorum.

@@ -87,8 +87,7 @@ func (l *startLab) configure(m *virtual.Member, c *config.Config) {
 	if l.row.data == "existing" {
 		c.InitialClusterState = config.ClusterExisting
 	}
-	c.ForceNewClusterOnce = strings.HasPrefix(l.row.force, "file")
-	c.ForceNewCluster = c.ForceNewClusterOnce || strings.HasPrefix(l.row.force, "flag")
+	c.ForceNewCluster = strings.HasPrefix(l.row.force, "flag")
 	c.SetEnv(config.Env{Recovering: l.row.force == "recover"})
 }
 

@@ -112,7 +112,6 @@ func TestNoRecoveryBehindTheArchive(t *testing.T) {
 		out, err := stale.Overrule()
 		require.NoError(t, err)
 		require.Contains(t, out, "Overruled: the archive has newer data")
-		require.Contains(t, out, "the revision may go back")
 		require.Empty(t, s.get(s.at(stale), "late").Kvs)
 	})
 }

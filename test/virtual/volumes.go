@@ -10,6 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -45,7 +46,8 @@ func (m *Member) Restore(backup []byte, ifEmpty bool) {
 	require.NoError(t, datadir.MakeDir(m.disk, m.cluster.dir))
 	require.NoError(t, vfs.WriteFile(m.disk, file, backup))
 	_, err = dir.Restore(context.Background(), datadir.Restoration{File: file, Offer: ifEmpty,
-		Me: first.Me.ID, Cluster: first.ID, Members: first.Members})
+		Me: first.Me.ID, Cluster: first.ID, Members: first.Members,
+		Raise: machine.Raise{AtStart: true}})
 	require.NoError(t, err)
 }
 
@@ -66,6 +68,12 @@ func (m *Member) UseImage(image Image) {
 	m.Crash()
 	own := m.copyOf(image)
 	m.disk, m.dir = own.disk, own.dir
+}
+
+// UseFiles is UseImage for files that a tool such as cp has copied.
+func (m *Member) UseFiles(image Image) {
+	m.UseImage(image)
+	m.disk.birth++
 }
 
 func (m *Member) copyOf(image Image) Image {

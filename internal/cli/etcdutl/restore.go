@@ -13,9 +13,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
 const restoreLocally = "The URL of an archive to read is the argument of \"cairn restore\""
+
+const raisesAtStart = "The first start raises the revision, and compacts the history."
 
 const (
 	defaultName    = "default"
@@ -35,6 +38,7 @@ type restoreFlags struct {
 	skipSum       bool
 	bump          uint64
 	markCompacted bool
+	raiseAtStart  bool
 	ifEmpty       bool
 }
 
@@ -74,6 +78,7 @@ file for each of them, with the same --initial-cluster and its own --name.`,
 				return &exitError{exitBadArgs,
 					errors.New("snapshot restore requires exactly one argument")}
 			}
+			r.raiseAtStart = own && !r.fromArchive() && !cmd.Flags().Changed("bump-revision")
 			if (r.bump > 0) != r.markCompacted {
 				return &exitError{exitBadArgs,
 					errors.New("--mark-compacted required if --revision-bump > 0")}
@@ -164,7 +169,7 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		Me:      first.Me.ID,
 		Cluster: first.ID,
 		Members: first.Members,
-		Raise:   r.bump,
+		Raise:   machine.Raise{By: r.bump, AtStart: r.raiseAtStart},
 		Offer:   r.ifEmpty,
 		Progress: func(done, total int64) {
 			if bar == nil {
@@ -215,6 +220,9 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		fmt.Fprint(a.Stdout, r.summary(done, len(first.Members) > 1))
 	} else {
 		fmt.Fprintf(a.Stdout, "Restored revision %d, number of keys: %d. ", done.Revision, done.Keys)
+		if r.raiseAtStart {
+			_, _ = fmt.Fprintln(a.Stdout, raisesAtStart)
+		}
 		if len(first.Members) > 1 {
 			fmt.Fprint(a.Stdout, "Restore the same file for each other member too. ")
 		}

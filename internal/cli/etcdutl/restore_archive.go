@@ -24,9 +24,11 @@ import (
 
 const archiveHelp = `
 
-With --at or --follow, name an archive: a directory or s3://BUCKET/PREFIX. The new revision is
-1,000,000,000 above the highest one in the archive, and the history is compacted, so that
-watchers read again. For a copy with its history, add --bump-revision 0.
+The new cluster gets a higher revision than the old one had, and its history is compacted. So
+fencing tokens grow, and watchers read again. For a test copy with the old revision and its
+history, add --bump-revision 0.
+
+With --at or --follow, name an archive: a directory or s3://BUCKET/PREFIX.
 
   cairn restore s3://backups/prod --at "2030-12-17 09:41:00" --archive-key-file archive.key
   cairn restore --config-file /etc/cairn/cairn.yaml --at latest`

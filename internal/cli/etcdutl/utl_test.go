@@ -109,7 +109,8 @@ func TestRestoreOfAMember(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "my data")
 	got := runAs(Program.RunRestore, etcd34, "--data-dir", dir, "--name", "m1",
 		"--initial-advertise-peer-urls", "http://m1.example:2380")
-	require.Equal(t, result{out: "Restored revision 33, number of keys: 30. Start this member:\n" +
+	require.Equal(t, result{out: "Restored revision 33, number of keys: 30. " + raisesAtStart +
+		"\nStart this member:\n" +
 		"cairn --name m1 --data-dir '" + dir + "' --initial-advertise-peer-urls " +
 		"http://m1.example:2380 --listen-peer-urls http://0.0.0.0:2380 " +
 		"--listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://m1.example:2379\n"}, got)

@@ -126,7 +126,6 @@ func parseBelow(root string, args, environ []string, out io.Writer) (*Options, e
 			p.note(slog.LevelWarn, "--force-new-cluster has no effect beside a configuration "+
 				"file: write \"force-new-cluster: true\" into the file", "path", *file)
 		}
-		forcedByFlag = false
 	} else {
 		err = cmp.Or(p.readVariables(env), p.readDefaults(environ))
 	}
@@ -136,7 +135,6 @@ func parseBelow(root string, args, environ []string, out io.Writer) (*Options, e
 	if err != nil {
 		return p.result, err
 	}
-	p.result.Config.ForceNewClusterOnce = p.result.Config.ForceNewCluster && !forcedByFlag
 	err = p.readSecrets(environ)
 	if err == nil && bitnami != nil {
 		p.result.Config.SetFormerDataDirs(p.formerDataDirs(root))

@@ -9,21 +9,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestForceNewClusterActsOnceUnlessItIsAFlag(t *testing.T) {
+func TestForceNewClusterComesFromEachSource(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "cairn.yaml")
 	require.NoError(t, os.WriteFile(file, []byte("force-new-cluster: true\n"), 0o600))
-	for _, c := range []struct {
-		args, env []string
-		once      bool
-	}{
+	for _, c := range []struct{ args, env []string }{
 		{args: []string{"--force-new-cluster"}},
-		{env: []string{"ETCD_FORCE_NEW_CLUSTER=true"}, once: true},
-		{args: []string{"--config-file", file}, once: true},
-		{args: []string{"--config-file", file, "--force-new-cluster"}, once: true},
+		{env: []string{"ETCD_FORCE_NEW_CLUSTER=true"}},
+		{args: []string{"--config-file", file}},
+		{args: []string{"--config-file", file, "--force-new-cluster"}},
 	} {
 		o, err := Parse(c.args, c.env, io.Discard)
 		require.NoError(t, err)
 		require.True(t, o.Config.ForceNewCluster, c)
-		require.Equal(t, c.once, o.Config.ForceNewClusterOnce, c)
 	}
 }

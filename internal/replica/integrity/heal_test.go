@@ -72,7 +72,7 @@ func TestStepsOfAHeal(t *testing.T) {
 	require.False(t, h.Paused)
 
 	begin(3)
-	require.NoError(t, h.Database.Found(v.Cluster.Members(), 0, "")) // the sources were restored
+	require.NoError(t, h.Database.Found(v.Cluster.Members(), machine.Raise{}, ""))
 	expect(nil, HealRemove, HealFetch, HealRemove, HealDone)
 	require.ErrorIs(t, h.Err, errOtherHistory)
 

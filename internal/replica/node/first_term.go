@@ -1,6 +1,12 @@
 package node
 
-import "go.etcd.io/raft/v3"
+import (
+	"math"
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+)
 
 // skipEarlyTerms makes a candidate begin again in Config.FirstTerm. Until its first election, a
 // member keeps the term of its log, because that term shows that the cluster has never run.
@@ -15,4 +21,18 @@ func (n *Node) skipEarlyTerms() {
 		n.enterTerm(n.cfg.FirstTerm)
 		_ = n.raw.Campaign() // it returns no error
 	}
+}
+
+// LeadsWithoutCommands reports whether this member leads, and all durable entries after the applied
+// ones are empty.
+func (n *Node) LeadsWithoutCommands() bool {
+	if n.raw.BasicStatus().RaftState != raft.StateLeader {
+		return false
+	}
+	if n.appended <= n.applied {
+		return true
+	}
+	entries, err := n.log.Entries(n.applied+1, n.appended+1, math.MaxUint64)
+	return err == nil &&
+		!slices.ContainsFunc(entries, func(e *raftpb.Entry) bool { return len(e.GetData()) > 0 })
 }

@@ -89,6 +89,8 @@ type Log struct {
 	Marks []Mark `json:"marks,omitempty"`
 	// Etcd is set if an etcd has applied entries of this log. It does not keep the record current.
 	Etcd bool `json:"etcd,omitempty"`
+	// RaiseDue is set from a restore until the first command, which has to raise the revision.
+	RaiseDue bool `json:"raiseDue,omitempty"`
 }
 
 // Mark is the first entry of a term, the first command of a term, or the first one of a history.
@@ -127,6 +129,9 @@ func (h *History) Name() ID {
 	}
 	return h.ID
 }
+
+// RaiseDue returns Log.RaiseDue. It is false for a nil history.
+func (h *History) RaiseDue() bool { return h != nil && h.Log.RaiseDue }
 
 // Ancestor returns the last point of an earlier history that this one contains.
 func (h *History) Ancestor(id ID) (Point, bool) {
@@ -200,7 +205,7 @@ func (h *History) Follow(index, term uint64, command []byte) *History {
 	}
 	next, at := *h, Mark{Index: index, Term: term}
 	if len(command) > 0 {
-		at.Sum = Sum(command)
+		at.Sum, next.Log.RaiseDue = Sum(command), false
 	}
 	if next.ID == 0 {
 		next.ID, next.Log.Root = at.Sum, at.Sum

@@ -32,6 +32,7 @@ func samples(t *testing.T) map[string]*wire.Command {
 		"cairn/history/cairn": rangeEntry(ResumeHistory()),
 		"cairn/level/4":       rangeEntry(RaiseLevel(history.Upgraded)),
 		"cairn/charter":       rangeEntry(NoteCharter("0123456789abcdef")),
+		"cairn/revision":      rangeEntry(RaiseRevision(6_000_000_000_000)),
 	}
 }
 
@@ -52,6 +53,7 @@ var recorded = map[string]string{
 	"cairn/history/cairn": "\x1a\x15\n\x13cairn/history/cairn\xa2\x06\x00",
 	"cairn/level/4":       "\x1a\x19\n\rcairn/level/4\x12\bupgraded\xa2\x06\x00",
 	"cairn/charter":       "\x1a!\n\rcairn/charter\x12\x100123456789abcdef\xa2\x06\x00",
+	"cairn/revision":      "\x1a\x1f\n\x0ecairn/revision\x12\r6000000000000\xa2\x06\x00",
 }
 
 func TestOwnCommandsKeepTheirBytes(t *testing.T) {
@@ -91,12 +93,12 @@ func TestACommandAboveTheLevelIsRefused(t *testing.T) {
 		return names
 	}
 	require.ElementsMatch(t, []string{"cairn/history", "cairn/history/etcd", "cairn/history/cairn",
-		"cairn/charter"}, refused())
+		"cairn/charter", "cairn/revision"}, refused())
 	require.ErrorContains(t, m.View().CheckLevel(wire.KindRange, ResumeHistory()),
 		"cairn upgrade finish")
 	require.NoError(t, m.do(rangeEntry(BeginHistory(history.Upgraded))))
 	require.Equal(t, wire.Level3, m.View().Level())
-	require.Equal(t, []string{"cairn/charter"}, refused())
+	require.ElementsMatch(t, []string{"cairn/charter", "cairn/revision"}, refused())
 	require.NoError(t, m.do(rangeEntry(RaiseLevel(history.Upgraded))))
 	require.Empty(t, refused())
 

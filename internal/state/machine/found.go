@@ -11,12 +11,21 @@ import (
 // FoundingTerm is the term of the entries that add the first members of a cluster.
 const FoundingTerm = 1
 
+// Raise says how the revision of restored data grows, for clients that know a higher one. Each
+// raise compacts all history. The zero value keeps revision and history.
+type Raise struct {
+	// By is added to the revision at once.
+	By uint64
+	// AtStart lets the first leader raise the revision by its clock. So members agree whenever they
+	// were restored, and each restore of one backup gets a higher revision than the last.
+	AtStart bool
+}
+
 // Found gives the state to a new cluster with these members: keys, leases, users and limits stay.
 // The state is then the one after the entries that add the members (cluster.BootstrapEntries), so
-// that each member can make it by itself from the same backup. raise is added to the revision, for
-// clients that know a higher one. If it is not 0, all history is compacted. source goes into the
+// that each member can make it by itself from the same backup. source goes into the
 // history.Point of the parent.
-func (m *Machine) Found(members []cluster.Member, raise uint64, source string) error {
+func (m *Machine) Found(members []cluster.Member, raise Raise, source string) error {
 	ancestors, err := m.ancestors(source)
 	if err != nil {
 		return err
@@ -32,8 +41,8 @@ func (m *Machine) Found(members []cluster.Member, raise uint64, source string) e
 	m.auth.Found(m.batch)
 	m.downgrade = Downgrade{}
 	m.batch.Delete(engine.Cluster, clusterDowngrade)
-	if raise > 0 {
-		if err := m.kv.Raise(m.batch, raise); err != nil {
+	if raise.By > 0 {
+		if err := m.kv.Raise(m.batch, raise.By); err != nil {
 			return err
 		}
 	}
@@ -41,15 +50,20 @@ func (m *Machine) Found(members []cluster.Member, raise uint64, source string) e
 	if err := m.commitBatch(); err != nil {
 		return err
 	}
-	return m.beginRestored(ancestors)
+	return m.beginRestored(ancestors, raise.AtStart)
 }
 
-// FirstTerm returns the lowest term for the first leader after a restore that has raised the
-// revision, and otherwise 0. Clients such as Patroni remember the highest term of a cluster ID, and
-// refuse a member with a lower one. The operator has chosen a revision beyond all that the old
-// cluster can have reached, and terms grow more slowly than that.
-func (v *View) FirstTerm() uint64 {
-	if v.Term > FoundingTerm || v.KV.Rev() != v.KV.CompactRev() {
+// FirstTerm returns the lowest term for the first leader after a restore that raises the revision,
+// and otherwise 0. Clients such as Patroni remember the highest term of a cluster ID, and refuse a
+// member with a lower one. The new revision is beyond all that the old cluster can have reached,
+// and terms grow more slowly than that. clock is as for RaiseRevision.
+func (v *View) FirstTerm(clock int64) uint64 {
+	switch {
+	case v.Term > FoundingTerm:
+		return 0
+	case v.RaiseDue():
+		return uint64(v.KV.Rev()) + raiseBy(v.KV.Rev(), clock)
+	case v.KV.Rev() != v.KV.CompactRev():
 		return 0
 	}
 	return uint64(v.KV.Rev())

@@ -78,19 +78,25 @@ func PositionAfter(p history.Position, entries []*raftpb.Entry, last uint64) his
 // historyAfter returns the history after an entry.
 func historyAfter(h *history.History, e *raftpb.Entry, rev int64) *history.History {
 	h = h.Follow(e.GetIndex(), e.GetTerm(), e.GetData())
-	if e.GetType() != raftpb.EntryNormal || wire.FirstKind(e.GetData()) != wire.KindRange {
-		return h
-	}
-	c, err := wire.ParseCommand(e.GetData())
-	if err != nil || c.Kind != wire.KindRange {
-		return h
-	}
-	row, argument, _ := findRange(c.Body)
+	row, argument := rangeRowOf(e)
 	if row == nil || row.history == nil {
 		return h
 	}
 	at := history.Mark{Index: e.GetIndex(), Term: e.GetTerm(), Sum: history.Sum(e.GetData())}
 	return row.history(h, argument, at, rev)
+}
+
+// rangeRowOf returns nil unless the entry has a Range of cairn that this version knows.
+func rangeRowOf(e *raftpb.Entry) (row *ownCommand, argument []byte) {
+	if e.GetType() != raftpb.EntryNormal || wire.FirstKind(e.GetData()) != wire.KindRange {
+		return nil, nil
+	}
+	c, err := wire.ParseCommand(e.GetData())
+	if err != nil || c.Kind != wire.KindRange {
+		return nil, nil
+	}
+	row, argument, _ = findRange(c.Body)
+	return row, argument
 }
 
 func isFirstKind(argument []byte) bool {
@@ -213,13 +219,13 @@ func (m *Machine) RestoredByEtcd() error {
 	if err != nil {
 		return err
 	}
-	return m.beginRestored(ancestors)
+	return m.beginRestored(ancestors, false)
 }
 
 // beginRestored stores the history of a restore. Members that restore equal data get equal
 // checksums, even from different files. The level is part of the checksum, because all members of a
 // cluster must have the same one.
-func (m *Machine) beginRestored(ancestors []history.Point) error {
+func (m *Machine) beginRestored(ancestors []history.Point, raiseDue bool) error {
 	var parent history.ID
 	for _, p := range slices.Backward(ancestors) {
 		if p.History != 0 {
@@ -230,6 +236,9 @@ func (m *Machine) beginRestored(ancestors []history.Point) error {
 	sum := sha256.New()
 	_, _ = fmt.Fprintln(sum, parent, rev, compacted, m.digest(), len(m.alarms.list()),
 		wire.CurrentLevel)
+	if raiseDue { // a test copy must not form a cluster with the other members
+		_, _ = fmt.Fprintln(sum, raiseKey)
+	}
 	records := m.eng.View()
 	defer records.Release()
 	first := wire.AppendRevKey(nil, wire.Rev{Main: max(compacted, rev-summedRevisions) + 1}, false)
@@ -242,6 +251,7 @@ func (m *Machine) beginRestored(ancestors []history.Point) error {
 	}
 	m.history = history.Restore(ancestors, history.Sum(sum.Sum(nil)), m.applied).
 		WithLevel(wire.CurrentLevel)
+	m.history.Log.RaiseDue = raiseDue
 	b := m.eng.NewBatch()
 	b.Delete(engine.Cluster, []byte(sourceRecord))
 	storeHistory(b, m.history)

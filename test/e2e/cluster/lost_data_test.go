@@ -139,8 +139,10 @@ func TestOlderCopyEndsOrWaits(t *testing.T) {
 	lost.Out.Await(t, "opened data directory")
 	other.Launch()
 	lost.Out.Await(t, "waits without a vote") // the two lack the last write
-	out, _ := exec.Command(process.Binary, "doctor", "--endpoints", lost.URL()).CombinedOutput()
-	require.Contains(t, string(out), "does not vote until it has heard "+leader.Name)
+	testtime.Until(t, "the doctor to name only the leader", func() bool {
+		out, _ := exec.Command(process.Binary, "doctor", "--endpoints", lost.URL()).CombinedOutput()
+		return strings.Contains(string(out), "does not vote until it has heard "+leader.Name+"\n")
+	})
 
 	leader.Start()
 	lost.Await()

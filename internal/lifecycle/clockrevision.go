@@ -1,0 +1,19 @@
+package lifecycle
+
+import "time"
+
+// A cluster makes fewer revisions than one in each revisionEvery, on average. The count from
+// revisionEpoch has at most 14 digits until 2056, which is what clients in Lua print exactly.
+const (
+	revisionEvery = 10 * time.Microsecond
+	revisionEpoch = 1735689600 // 2025-01-01 UTC, in seconds of unix time
+)
+
+// clockRevision returns a revision that no cluster has reached yet: see docs/decisions/0063.
+func (p *Process) clockRevision() int64 {
+	now := time.Now
+	if clock := p.Config.Env().Clock; clock != nil {
+		now = clock
+	}
+	return max(0, int64(now().Sub(time.Unix(revisionEpoch, 0))/revisionEvery))
+}

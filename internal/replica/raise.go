@@ -1,0 +1,20 @@
+package replica
+
+import (
+	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// raiseRestored makes the raise of the revision the first command of a restored cluster. It goes
+// past the queue, so that raft has it before any other member knows of this leader.
+func (r *Replica) raiseRestored() {
+	if !r.view.RaiseDue() || r.raisedIn == r.node.Term() || !r.node.LeadsWithoutCommands() {
+		return
+	}
+	c := wire.Command{ID: r.shared.NextID(), Kind: wire.KindRange, User: auth.Member.User,
+		AuthRevision: auth.Member.Revision, Body: machine.RaiseRevision(r.cfg.ClockRevision)}
+	if r.node.Propose([][]byte{wire.AppendCommand(nil, &c)}) == nil {
+		r.raisedIn = r.node.Term()
+	}
+}
