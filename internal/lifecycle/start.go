@@ -40,8 +40,6 @@ type Facts struct {
 	Copied bool
 	// Removal is set if the member has stored its removal, or may have.
 	Removal error
-	// Unreachable is set if the TLS options let none of the other voters connect.
-	Unreachable error
 	// StrayData is set if the member has no log, and an etcd has left data in a nearby directory.
 	StrayData error
 
@@ -91,8 +89,6 @@ func Decide(f Facts) (Decision, error) {
 		return Decision{Mode: Force}, nil
 	case f.Recovering && f.Majority.Refusal == nil:
 		return Decision{Mode: Recover}, nil
-	case f.Unreachable != nil:
-		return Decision{}, f.Unreachable
 	case f.Witnesses == nil:
 		return Decision{Needs: AskWitnesses}, nil
 	case f.Witnesses.Refusal != nil:

@@ -3,7 +3,6 @@ package lifecycle
 import (
 	"cmp"
 	"errors"
-	"io"
 	"os"
 	"strings"
 	"testing"
@@ -85,14 +84,4 @@ func TestDecideFollowsTheRecord(t *testing.T) {
 func TestAutopilotBootstrapsNothingBesideLeftovers(t *testing.T) {
 	_, err := Decide(Facts{Autopilot: true})
 	require.ErrorIs(t, err, errLeftovers)
-}
-
-func TestOnlyAMemberThatKeepsItsPeersMustBeReachable(t *testing.T) {
-	f := Facts{HasLog: true, Unreachable: io.EOF, Majority: &MajorityReply{}}
-	_, err := Decide(f)
-	require.ErrorIs(t, err, io.EOF)
-	f.Force = true
-	d, err := Decide(f)
-	require.NoError(t, err)
-	require.Equal(t, Force, d.Mode)
 }
