@@ -113,7 +113,8 @@ type Config struct {
 	// QuotaBackendBytes is the largest size of the database. If 0: 2 GiB. If negative: no limit.
 	QuotaBackendBytes int64
 	// MemoryLimit is the memory in bytes that the member plans with. Values that do not fit are
-	// read from the disk. If 0: the limit of the cgroup, or else half of the machine's memory.
+	// read from the disk. If 0: the limit of the cgroup, or else half of the machine's memory, and
+	// at most GOMEMLIMIT.
 	MemoryLimit int64
 	// AutoCompactionMode is "periodic" to keep the history of a time, "revision" to keep a number
 	// of revisions.

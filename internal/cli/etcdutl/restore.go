@@ -84,7 +84,8 @@ file for each of them, with the same --initial-cluster and its own --name.`,
 					errors.New("--mark-compacted required if --revision-bump > 0")}
 			}
 			// --if-empty runs before each start of a member, also of one that has such a directory.
-			err = cmp.Or(localpath.CheckUnlessInUse("--data-dir", r.dataDir, restoreLocally),
+			dataDir := cmp.Or(r.dataDir, r.name+".etcd")
+			err = cmp.Or(localpath.CheckUnlessInUse("--data-dir", dataDir, restoreLocally),
 				localpath.CheckUnlessInUse("--wal-dir", r.walDir, restoreLocally))
 			if err != nil {
 				return &exitError{exitBadArgs, err}
