@@ -1,0 +1,141 @@
+package confd
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"text/template"
+	"time"
+)
+
+// longestSeq bounds the memory of a seq whose end comes from a key.
+const longestSeq = 1_000_000
+
+// plainFunctions need neither keys nor the network.
+var plainFunctions = template.FuncMap{
+	"contains": strings.Contains, "join": strings.Join, "replace": strings.Replace,
+	"split": strings.Split, "toLower": strings.ToLower, "toUpper": strings.ToUpper,
+	"trimSuffix": strings.TrimSuffix, "base": path.Base, "dir": path.Dir,
+
+	"atoi": strconv.Atoi, "parseBool": strconv.ParseBool,
+	"json": fromJSON[map[string]any], "jsonArray": fromJSON[[]any],
+	"base64Encode": func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) },
+	"base64Decode": func(s string) (string, error) {
+		decoded, err := base64.StdEncoding.DecodeString(s)
+		return string(decoded), err
+	},
+
+	"add": func(x, y int) int { return x + y },
+	"sub": func(x, y int) int { return x - y },
+	"mul": func(x, y int) int { return x * y },
+	"div": func(x, y int) int { return x / y }, // the template makes an error of a panic
+	"mod": func(x, y int) int { return x % y },
+
+	"map": mapOf, "seq": seq, "reverse": reverse,
+	"sortByLength": func(list []string) []string {
+		slices.SortFunc(list, func(a, b string) int { return len(a) - len(b) })
+		return list
+	},
+	"sortKVByLength": func(list []Pair) []Pair {
+		slices.SortFunc(list, func(a, b Pair) int { return len(a.Key) - len(b.Key) })
+		return list
+	},
+
+	"datetime": time.Now,
+	"getenv": func(name string, fallback ...string) string {
+		return cmp.Or(os.Getenv(name), cmp.Or(fallback[:min(1, len(fallback))]...))
+	},
+	"fileExists": func(name string) bool {
+		_, err := os.Stat(name)
+		return !errors.Is(err, fs.ErrNotExist)
+	},
+}
+
+func fromJSON[T any](text string) (value T, err error) {
+	err = json.Unmarshal([]byte(text), &value)
+	return value, err
+}
+
+func mapOf(namesAndValues ...any) (map[string]any, error) {
+	m := map[string]any{}
+	for pair := range slices.Chunk(namesAndValues, 2) {
+		name, isText := pair[0].(string)
+		if !isText || len(pair) < 2 {
+			return nil, errors.New("map takes pairs of a text and a value")
+		}
+		m[name] = pair[1]
+	}
+	return m, nil
+}
+
+// seq includes both ends.
+func seq(first, last int) (numbers []int, _ error) {
+	if last < first {
+		return nil, nil
+	}
+	if uint(last-first) >= longestSeq {
+		return nil, fmt.Errorf("seq gives at most %d numbers", longestSeq)
+	}
+	for i := range last - first + 1 {
+		numbers = append(numbers, first+i)
+	}
+	return numbers, nil
+}
+
+// reverse changes its argument. Like confd's, it leaves other lists as they are, also that of gets.
+func reverse(list any) any {
+	switch list := list.(type) {
+	case []string:
+		slices.Reverse(list)
+	case []Pair:
+		slices.Reverse(list)
+	}
+	return list
+}
+
+// resolver is a variable for tests.
+var resolver interface {
+	LookupIP(ctx context.Context, network, host string) ([]net.IP, error)
+	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
+} = net.DefaultResolver
+
+// lookupFunctions ask the DNS. A failure gives an empty list, for which templates test.
+func lookupFunctions(ctx context.Context) template.FuncMap {
+	addressesWith := func(sign string) func(string) []string {
+		return func(host string) (addresses []string) {
+			ips, _ := resolver.LookupIP(ctx, "ip", host)
+			for _, ip := range ips {
+				if strings.Contains(ip.String(), sign) {
+					addresses = append(addresses, ip.String())
+				}
+			}
+			slices.Sort(addresses)
+			return addresses
+		}
+	}
+	return template.FuncMap{
+		"lookupIP": addressesWith(""), "lookupIPV4": addressesWith("."),
+		"lookupIPV6": addressesWith(":"),
+		"lookupSRV": func(service, proto, name string) []*net.SRV {
+			_, records, err := resolver.LookupSRV(ctx, service, proto, name)
+			if err != nil {
+				return nil
+			}
+			order := func(r *net.SRV) string {
+				return fmt.Sprintf("%s%d%d%d", r.Target, r.Port, r.Priority, r.Weight)
+			}
+			slices.SortFunc(records, func(a, b *net.SRV) int { return cmp.Compare(order(a), order(b)) })
+			return records
+		},
+	}
+}

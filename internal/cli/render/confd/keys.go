@@ -1,0 +1,170 @@
+package confd
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"text/template"
+)
+
+// Pair is a key with its value, as templates see it.
+type Pair struct{ Key, Value string }
+
+// Pairs is the result of gets.
+type Pairs []Pair
+
+// Len is for templates that call it.
+func (p Pairs) Len() int { return len(p) }
+
+// keySet has the keys of one resource, without its prefix. No function looks at more keys than
+// those below its argument, so nested loops cost as much as their output.
+type keySet struct {
+	prefix string
+	roots  []string // the keys of the resource, with the prefix
+	pairs  []Pair   // sorted
+	denied []string // keys of the resource that the user may not read
+}
+
+func (r *Resource) readKeys(ctx context.Context, source Source) (*keySet, error) {
+	s := &keySet{prefix: r.prefix, roots: r.Keys}
+	for _, root := range r.Keys {
+		kvs, rootDenied, err := source.Tree(ctx, root)
+		if err != nil {
+			return nil, err
+		}
+		if rootDenied {
+			s.denied = append(s.denied, s.nameOf(root))
+		}
+		s.pairs = slices.Grow(s.pairs, len(kvs))
+		for _, kv := range kvs {
+			s.pairs = append(s.pairs, Pair{s.nameOf(string(kv.Key)), string(kv.Value)})
+		}
+	}
+	slices.SortStableFunc(s.pairs, func(a, b Pair) int { return strings.Compare(a.Key, b.Key) })
+	s.pairs = slices.CompactFunc(s.pairs, func(a, b Pair) bool { return a.Key == b.Key })
+	return s, nil
+}
+
+func (s *keySet) nameOf(key string) string {
+	return path.Clean("/" + strings.TrimLeft(strings.TrimPrefix(key, s.prefix), "/"))
+}
+
+func (s *keySet) functions() template.FuncMap {
+	return template.FuncMap{"exists": s.exists, "get": s.get, "gets": s.gets, "getv": s.getv,
+		"getvs": s.getvs, "ls": s.ls, "lsdir": s.lsdir}
+}
+
+func (s *keySet) search(key string) (int, bool) {
+	return slices.BinarySearchFunc(s.pairs, key, func(p Pair, key string) int {
+		return strings.Compare(p.Key, key)
+	})
+}
+
+func (s *keySet) beginningWith(start string) []Pair {
+	from, _ := s.search(start)
+	to := from
+	for to < len(s.pairs) && strings.HasPrefix(s.pairs[to].Key, start) {
+		to++
+	}
+	return s.pairs[from:to]
+}
+
+// exists fails for a key that the user may not read: a default must not stand in for its value.
+func (s *keySet) exists(key string) (bool, error) {
+	if slices.Contains(s.denied, key) {
+		return false, fmt.Errorf("this user may not read the key %q", path.Join(s.prefix, key))
+	}
+	_, found := s.search(key)
+	return found, nil
+}
+
+func (s *keySet) get(key string) (Pair, error) {
+	if i, found := s.search(key); found {
+		return s.pairs[i], nil
+	}
+	if _, err := s.exists(key); err != nil {
+		return Pair{}, err
+	}
+	whole := path.Join(s.prefix, key)
+	covers := func(root string) bool {
+		return strings.HasPrefix(whole+"/", strings.TrimSuffix(root, "/")+"/")
+	}
+	switch {
+	case key != path.Clean("/"+key):
+		return Pair{}, fmt.Errorf("write the key %q as %q", key, path.Clean("/"+key))
+	case !slices.ContainsFunc(s.roots, covers):
+		return Pair{}, fmt.Errorf("add %q to the keys in the file of conf.d", key)
+	}
+	return Pair{}, fmt.Errorf("the key %q does not exist", whole)
+}
+
+func (s *keySet) getv(key string, fallback ...string) (string, error) {
+	if len(fallback) > 0 {
+		if found, err := s.exists(key); !found {
+			return fallback[0], err
+		}
+	}
+	p, err := s.get(key)
+	return p.Value, err
+}
+
+func (s *keySet) gets(pattern string) (Pairs, error) {
+	literal := pattern
+	if i := strings.IndexAny(pattern, `*?[\`); i >= 0 {
+		literal = pattern[:i]
+	}
+	if _, err := path.Match(pattern, ""); err != nil {
+		return nil, fmt.Errorf("%w: %q", err, pattern)
+	}
+	matches := Pairs{}
+	for _, p := range s.beginningWith(literal) {
+		if ok, _ := path.Match(pattern, p.Key); ok {
+			matches = append(matches, p)
+		}
+	}
+	return matches, nil
+}
+
+// getvs sorts by value, and not by key.
+func (s *keySet) getvs(pattern string) ([]string, error) {
+	matches, err := s.gets(pattern)
+	values := make([]string, len(matches))
+	for i, p := range matches {
+		values[i] = p.Value
+	}
+	slices.Sort(values)
+	return values, err
+}
+
+// ls returns the names of the keys and folders in a folder, and its own name if it is a key. For
+// "/", confd leaves out the folders.
+func (s *keySet) ls(dir string) []string {
+	names, clean := []string{}, path.Clean(dir)
+	if _, found := s.search(dir); found {
+		names = append(names, path.Base(dir))
+	}
+	for _, p := range s.beginningWith(strings.TrimSuffix(clean, "/") + "/") {
+		if p.Key == dir || (clean == "/" && path.Dir(p.Key) != "/") {
+			continue
+		}
+		name, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(p.Key, dir), "/"), "/")
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// lsdir returns the names of the folders in a folder. For "/", confd finds none.
+func (s *keySet) lsdir(dir string) []string {
+	names, start := []string{}, path.Clean(dir)+"/"
+	for _, p := range s.beginningWith(start) {
+		name, _, isFolder := strings.Cut(p.Key[len(start):], "/")
+		if isFolder && strings.HasPrefix(p.Key, dir) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -1,0 +1,133 @@
+package render
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+)
+
+// folder is the target that has a file for each key of a prefix.
+type folder struct {
+	app         *command.App
+	prefix, dir string
+
+	record  *record           // nil before the first round
+	current map[string][]byte // the files that the last round has left right, by path
+	loss    lossGuard
+}
+
+func (f *folder) owesReload() bool               { return false }
+func (f *folder) reload(context.Context) []error { return nil }
+
+func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []error) {
+	kvs, err := keys.read(ctx, prefixSpan(f.prefix))
+	if isDenied(err) {
+		err = fmt.Errorf("%w: this user may not read all of %q. Name a prefix that its roles cover",
+			err, f.prefix)
+	}
+	if err != nil {
+		return 0, []error{err}
+	}
+	if f.loss.judge(len(kvs), keys.gaps) != keysKnown {
+		return 0, []error{fmt.Errorf("no key begins with %q, so %s stays as it is. "+
+			"Check the prefix and the cluster with 'cairn ls'", f.prefix, words.Shown(f.dir))}
+	}
+	files, problems := filesOf(f.prefix, kvs)
+	if err := os.MkdirAll(f.dir, 0o700); err != nil {
+		return 0, []error{err}
+	}
+	root, err := os.OpenRoot(f.dir)
+	if err != nil {
+		return 0, []error{err}
+	}
+	defer func() { _ = root.Close() }()
+	if err := f.loadRecord(root); err != nil {
+		return 0, []error{err}
+	}
+
+	w := &folderWrite{app: f.app, root: root, record: f.record, touched: map[string]bool{}}
+	w.deleteAllBut(files)
+	var changed []file
+	current := make(map[string][]byte, len(files))
+	for _, file := range files {
+		current[file.path] = file.content
+		if old, known := f.current[file.path]; !known || !bytes.Equal(old, file.content) {
+			changed = append(changed, file)
+		}
+	}
+	if f.current == nil {
+		w.removeAbandoned(files)
+	}
+	for _, path := range w.write(ctx, changed) {
+		delete(current, path)
+	}
+	f.current = current
+	return len(files), append(problems, w.finish()...)
+}
+
+// loadRecord reads the record in the first round, and if somebody has emptied the folder since.
+func (f *folder) loadRecord(root *os.Root) (err error) {
+	if f.record != nil {
+		if _, err := root.Stat(f.record.name); err == nil {
+			return nil
+		}
+	}
+	f.current = nil
+	f.record, err = loadRecord(root, f.prefix)
+	return err
+}
+
+// file is a key as a file. Its path has slashes, and is relative to the folder.
+type file struct {
+	path    string
+	content []byte
+}
+
+// filesOf returns the files for sorted keys, and an error for each key that cannot be a file.
+func filesOf(prefix string, kvs []*client.KeyValue) (files []file, problems []error) {
+	for _, kv := range kvs {
+		key := string(kv.Key)
+		path := key[len(prefix):]
+		if len(kv.Value) == 0 && strings.HasSuffix(key, "/") {
+			continue // other tools mark a folder in this way
+		}
+		err := checkPath(path)
+		if err == nil && len(prefixSpan(key+"/").of(kvs)) > 0 {
+			err = errors.New("other keys need a folder of this name")
+		}
+		if err != nil {
+			problems = append(problems,
+				fmt.Errorf("the key %q gets no file: %w. Rename or delete the key", key, err))
+			continue
+		}
+		files = append(files, file{path, kv.Value})
+	}
+	return files, problems
+}
+
+// checkPath refuses a path that leaves the folder, or that another path could also name.
+func checkPath(path string) error {
+	for name := range strings.SplitSeq(path, "/") {
+		switch lower := strings.ToLower(name); {
+		case name == "":
+			return errors.New("its path has an empty name before or after a slash")
+		case name == "." || name == "..":
+			return fmt.Errorf("its path has the name %q", name)
+		case lower == ".git": // git would run the hooks in it
+			return errors.New("its path leads into .git")
+		case strings.HasPrefix(lower, OwnFiles):
+			return errors.New("render keeps such names for its own files")
+		case strings.ContainsAny(name, "\x00"+string(filepath.Separator)) || !filepath.IsLocal(name):
+			return errors.New("this system does not allow its name")
+		}
+	}
+	return nil
+}

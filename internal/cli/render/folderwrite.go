@@ -1,0 +1,196 @@
+package render
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cairn-kv/cairn/internal/base/durable"
+	"github.com/cairn-kv/cairn/internal/base/errno"
+	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+)
+
+// folderWrite is the work of one round on the disk.
+type folderWrite struct {
+	app    *command.App
+	root   *os.Root
+	record *record
+
+	touched  map[string]bool // the folders that need a sync
+	problems []error
+}
+
+func (w *folderWrite) shown(path string) string {
+	return words.Shown(filepath.Join(w.root.Name(), filepath.FromSlash(path)))
+}
+
+func (w *folderWrite) fail(path string, err error) {
+	w.problems = append(w.problems, fmt.Errorf("%s: %s", w.shown(path), words.Shown(err.Error())))
+}
+
+// touch notes the folders above a file. They may be new, too.
+func (w *folderWrite) touch(name string) {
+	for name != "." {
+		name = filepath.Dir(name)
+		w.touched[name] = true
+	}
+}
+
+// deleteAllBut deletes the recorded files whose keys are gone. It comes before the writes, because
+// a new file may need the name of an old folder.
+func (w *folderWrite) deleteAllBut(files []file) {
+	gone := maps.Clone(w.record.sums)
+	for _, f := range files {
+		delete(gone, f.path)
+	}
+	for _, path := range slices.Sorted(maps.Keys(gone)) {
+		if err := w.delete(path, gone[path]); err != nil {
+			w.fail(path, err)
+			continue
+		}
+		w.record.remove(path)
+	}
+}
+
+func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errno.IsNotDirectory(err) }
+
+func (w *folderWrite) delete(path, written string) error {
+	name, sum := filepath.FromSlash(path), ""
+	info, err := w.root.Lstat(name)
+	if isGone(err) {
+		return nil
+	}
+	if err == nil && info.Mode().IsRegular() {
+		sum, err = fileChecksum(w.root, name)
+	}
+	if err != nil {
+		return err
+	}
+	if sum != written {
+		w.app.Note("Kept %s: its key is gone, but somebody has changed the file.", w.shown(path))
+		return nil
+	}
+	if err := w.root.Remove(name); err != nil {
+		return err
+	}
+	w.app.Say("Deleted %s", w.shown(path))
+	w.touch(name)
+	for dir := filepath.Dir(name); dir != "."; dir = filepath.Dir(dir) {
+		// Remove fails for a folder that has other files, but it would remove a link.
+		if info, err := w.root.Lstat(dir); err != nil || !info.IsDir() || w.root.Remove(dir) != nil {
+			break
+		}
+	}
+	return nil
+}
+
+func (w *folderWrite) removeAbandoned(files []file) {
+	dirs := map[string]bool{".": true}
+	for _, f := range files {
+		dirs[filepath.Dir(filepath.FromSlash(f.path))] = true
+	}
+	for dir := range dirs {
+		removeAbandoned(w.root, dir)
+	}
+}
+
+// write stages all files before it replaces the first, so that readers see a mix of two revisions
+// only for a moment. It returns the paths that it has not written.
+func (w *folderWrite) write(ctx context.Context, files []file) (failed []string) {
+	stages, errs := make([]*staged, len(files)), make([]error, len(files))
+	var staging errgroup.Group
+	staging.SetLimit(parallelCalls)
+	for i, f := range files {
+		staging.Go(func() error {
+			if ctx.Err() == nil {
+				stages[i], errs[i] = w.stage(f)
+			}
+			return ctx.Err()
+		})
+	}
+	err := staging.Wait()
+	if err == nil {
+		err = w.recordNew(files, stages)
+	}
+	if err != nil {
+		w.problems = append(w.problems, err)
+		for i, f := range files {
+			if stages[i] != nil {
+				stages[i].discard()
+			}
+			failed = append(failed, f.path)
+		}
+		return failed
+	}
+
+	for i, s := range stages {
+		if s != nil {
+			errs[i] = s.replace()
+		}
+	}
+	for i, f := range files {
+		if errs[i] != nil {
+			w.fail(f.path, errs[i])
+			failed = append(failed, f.path)
+			continue
+		}
+		if stages[i] != nil {
+			w.app.Say("Wrote %s", w.shown(f.path))
+			w.touch(stages[i].dest)
+		}
+		if _, ours := w.record.sums[f.path]; ours {
+			w.record.set(f.path, checksum(f.content))
+		}
+	}
+	return failed
+}
+
+// stage returns nil if the file is right. A file that exists keeps its mode and its owner.
+func (w *folderWrite) stage(f file) (*staged, error) {
+	name := filepath.FromSlash(f.path)
+	old, err := inspect(w.root, name)
+	switch {
+	case err != nil:
+		return nil, err
+	case old.has(w.root, name, f.content):
+		return nil, nil
+	case old != nil:
+		return stage(w.root, name, f.content, old.access)
+	}
+	if err := w.root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return nil, err
+	}
+	return stage(w.root, name, f.content, private)
+}
+
+// recordNew records new files before they appear. After a crash, nothing would delete them else.
+func (w *folderWrite) recordNew(files []file, stages []*staged) error {
+	for i, f := range files {
+		if _, ours := w.record.sums[f.path]; !ours && stages[i] != nil {
+			w.record.set(f.path, checksum(f.content))
+		}
+	}
+	return w.record.save(w.root)
+}
+
+// finish makes the round durable, and returns all its problems.
+func (w *folderWrite) finish() []error {
+	if err := w.record.save(w.root); err != nil {
+		w.problems = append(w.problems, err)
+	}
+	for dir := range w.touched {
+		err := durable.OS.SyncDir(filepath.Join(w.root.Name(), dir))
+		if err != nil && !isGone(err) { // a folder goes with its last file
+			w.problems = append(w.problems, err)
+		}
+	}
+	return w.problems
+}

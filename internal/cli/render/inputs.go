@@ -1,0 +1,110 @@
+package render
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cairn-kv/cairn/client"
+)
+
+// inputs gives keys to one run of a template, and remembers them.
+type inputs struct {
+	keys  *keyCopy
+	reads map[query]answer
+}
+
+// query names a key and all below it, or only those below it.
+type query struct {
+	key      string
+	withRoot bool
+}
+
+type answer struct {
+	kvs        []*client.KeyValue
+	rootDenied bool
+	err        error
+}
+
+// Tree implements confd.Source.
+func (in *inputs) Tree(ctx context.Context, key string) ([]*client.KeyValue, bool, error) {
+	a := in.read(ctx, query{key, true})
+	return a.kvs, a.rootDenied, a.err
+}
+
+// Below implements confd.Source.
+func (in *inputs) Below(ctx context.Context, key string) ([]*client.KeyValue, error) {
+	a := in.read(ctx, query{key, false})
+	return a.kvs, a.err
+}
+
+func (in *inputs) read(ctx context.Context, q query) answer {
+	if in.reads == nil {
+		in.reads = map[query]answer{}
+	}
+	a, known := in.reads[q]
+	if !known {
+		a = q.ask(ctx, in.keys)
+		in.reads[q] = a
+	}
+	return a
+}
+
+func (q query) ask(ctx context.Context, keys *keyCopy) (a answer) {
+	below := prefixSpan(strings.TrimSuffix(q.key, "/") + "/")
+	root := span{q.key, q.key + "\x00"}
+	withRoot := q.withRoot && q.key != below.from
+	if withRoot {
+		// One span for both needs only one watch. It also has neighbours, such as /app-2 for /app.
+		kvs, err := keys.read(ctx, span{root.from, below.to})
+		if !isDenied(err) {
+			return answer{kvs: slices.Concat(root.of(kvs), below.of(kvs)), err: err}
+		}
+	}
+	a.kvs, a.err = keys.read(ctx, below)
+	if isDenied(a.err) {
+		a.err = fmt.Errorf("%w: this user needs a role that may read the prefix %q", a.err, below.from)
+	}
+	if a.err != nil || !withRoot {
+		return a
+	}
+	// A role for the prefix /app/ is usual, and does not cover the key /app.
+	kvs, err := keys.read(ctx, root)
+	if isDenied(err) {
+		return answer{kvs: a.kvs, rootDenied: true}
+	}
+	return answer{kvs: slices.Concat(kvs, a.kvs), err: err}
+}
+
+// changed reports whether the template would get other keys now.
+func (in *inputs) changed(ctx context.Context) bool {
+	same := func(a, b *client.KeyValue) bool {
+		return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) && a.Lease == b.Lease
+	}
+	for q, old := range in.reads {
+		now := q.ask(ctx, in.keys)
+		if now.err != nil || old.err != nil || !slices.EqualFunc(now.kvs, old.kvs, same) {
+			return true
+		}
+	}
+	return false
+}
+
+func (in *inputs) count() (keys int) {
+	for _, a := range in.reads {
+		keys += len(a.kvs)
+	}
+	return keys
+}
+
+// failed reports whether some keys are unknown, because a read has failed.
+func (in *inputs) failed() bool {
+	for _, a := range in.reads {
+		if a.err != nil {
+			return true
+		}
+	}
+	return false
+}

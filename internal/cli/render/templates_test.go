@@ -1,0 +1,103 @@
+//go:build unix
+
+package render
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/clitest"
+)
+
+func TestAFailureKeepsItsFileAndStopsNoOther(t *testing.T) {
+	m := clitest.Start(t, commands)
+	dir := confdir(t, resource("a", "keys = ['/a']"+checked, `{{getv "/a"}}`),
+		resource("b", "keys = ['/b']\nmode = '0640'"+checked, `{{getv "/b"}}`),
+		resource("c", "keys = ['/c']"+checked, `{{getv "/c"}}`))
+	m.Put(0, "/a", "1", "/b", "1", "/c", "1")
+	m.OK("render --confdir " + dir)
+	require.Equal(t, fs.FileMode(0o644), modeOf(t, dir, "out/a"))
+	require.Equal(t, fs.FileMode(0o640), modeOf(t, dir, "out/b"))
+	require.Equal(t, 1, reloadsIn(t, dir), "the files have the same command")
+	require.Equal(t, "Up to date: 3 files of revision 2.\n", m.OK("render --confdir "+dir))
+	require.Equal(t, 1, reloadsIn(t, dir))
+
+	require.NoError(t, os.Chmod(filepath.Join(dir, "out/c"), 0o600))
+	m.Put(0, "/a", "a bad value", "/c", "2")
+	m.OK("del /b")
+	_, stderr := m.Run(1, "", "render --confdir "+dir)
+	require.Contains(t, stderr, "out/a is not updated: its check failed: exit status 1\n  a bad value")
+	require.Contains(t, stderr, `the key "/b" does not exist`)
+	require.Equal(t, files{"a": "1", "b": "1", "c": "2"}, filesIn(t, dir+"/out"))
+	require.Equal(t, fs.FileMode(0o600), modeOf(t, dir, "out/c"))
+	require.Equal(t, 2, reloadsIn(t, dir))
+}
+
+func TestTheNextRunRepeatsAFailedReload(t *testing.T) {
+	m := clitest.Start(t, commands)
+	dir := confdir(t, resource("a", checked, "text"), files{"down": ""})
+	_, stderr := m.Run(1, "", "render --confdir "+dir)
+	require.Contains(t, stderr, "the reload for "+dir+"/out/a failed")
+	require.NoError(t, os.Remove(filepath.Join(dir, "down")))
+	m.OK("render --confdir " + dir)
+	m.OK("render --confdir " + dir)
+	require.Equal(t, 1, reloadsIn(t, dir))
+	left, err := os.ReadDir(dir + "/out")
+	require.NoError(t, err)
+	require.Len(t, left, 1)
+}
+
+func TestACheckMayNeedTheReloadOfAnEarlierFile(t *testing.T) {
+	m := clitest.Start(t, commands)
+	dir := confdir(t, resource("a", "reload_cmd = 'touch DIR/made'", "1"),
+		resource("b", "check_cmd = 'test -e DIR/made'", "2"))
+	m.OK("render --confdir " + dir)
+	require.Equal(t, files{"a": "1", "b": "2"}, filesIn(t, dir+"/out"))
+}
+
+func TestAReloadMayLeaveAServerRunning(t *testing.T) {
+	m := clitest.Start(t, commands)
+	dir := confdir(t, resource("a", "reload_cmd = 'mkfifo DIR/end; cat DIR/end &'", "1"))
+	m.OK("render --confdir " + dir)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "end"), nil, 0))
+}
+
+func TestAClusterWithoutTheKeysEmptiesNoFile(t *testing.T) {
+	m := clitest.Start(t, commands)
+	dir := confdir(t, resource("a", "keys = ['/a']", "{{range getvs `/a/*`}}{{.}}{{end}}\n"),
+		files{"out/a": "good"})
+	m.Put(0, "a/x", "1")
+	_, stderr := m.Run(1, "", "render --confdir "+dir)
+	require.Contains(t, stderr, "The keys of confd begin with a slash")
+	require.Contains(t, stderr, "it would become empty")
+	require.Equal(t, "good", textOf(t, dir, "out/a"))
+	require.NoError(t, os.Remove(dir+"/out/a"))
+	m.OK("render --confdir " + dir)
+}
+
+func TestARoleForThePrefixIsEnough(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "/app", "hidden", "/app/x", "1", "/app-2/x", "other", "/secret/x", "2")
+	for _, line := range []string{"user add root:r", "user grant-role root root", "user add ann:a",
+		"role add app", "role grant-permission app read /app/ --prefix", "user grant-role ann app",
+		"auth enable"} {
+		m.OK(line)
+	}
+	dir := confdir(t, resource("a", "keys = ['/app']", `{{getvs "/*/x"}}`),
+		resource("b", "keys = ['/app']", `{{getv "/app" "default"}}`),
+		resource("c", "keys = ['/secret']", `{{getvs "/*/x"}}`))
+	_, stderr := m.Run(1, "", "render --user ann:a --confdir "+dir)
+	require.Contains(t, stderr, `this user may not read the key "/app"`)
+	require.Contains(t, stderr, `needs a role that may read the prefix "/secret/"`)
+	require.Equal(t, files{"a": "[1]"}, filesIn(t, dir+"/out"))
+	m.OK("render --user root:r --confdir " + dir)
+	require.Equal(t, files{"a": "[1]", "b": "hidden", "c": "[2]"}, filesIn(t, dir+"/out"))
+
+	m.OK("render --user ann:a /app " + t.TempDir())
+	_, stderr = m.Run(1, "", "render --user ann:a /secret "+t.TempDir())
+	require.Contains(t, stderr, "Name a prefix that its roles cover")
+}
