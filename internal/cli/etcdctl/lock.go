@@ -158,19 +158,23 @@ func (a *app) runLocked(
 	} else if held.Lost() {
 		return whyLost(s, m.Key())
 	}
-	c := supervise.Command{Args: command, Stdin: a.Stdin, Stdout: a.Stdout, Stderr: a.Stderr,
-		Lease: s, Stop: ctx.Done(), Lost: held.Context().Done()}
+	// etcd's command gets no input, and keeps the variables of an outer lock.
+	asEtcd := len(a.Short) == 0
+	c := supervise.Command{Args: command, Stdin: a.Stdin, PassesInput: !asEtcd, Stdout: a.Stdout,
+		Stderr: a.Stderr, Lease: s, Stop: ctx.Done(), Lost: held.Context().Done()}
 	c.Env = append([]string{}, a.Environ...)
 	for name, value := range map[string]string{
 		"ETCD_LOCK_KEY":        m.Key(),
 		"ETCD_LOCK_REV":        fmt.Sprint(m.Header().GetRevision()),
 		"ETCD_LOCK_CREATE_REV": fmt.Sprint(m.Rev()),
 	} {
-		if !a.isSet(name) { // a variable that the user has set is kept
-			c.Env = append(c.Env, name+"="+value)
+		if !asEtcd || !a.isSet(name) {
+			c.Env = append(c.Env, name+"="+value) // of two with one name, a command gets the last
 		}
 	}
 	switch r := c.Run(); {
+	case (r.Expired || held.Lost()) && r.Code == supervise.CodeOfSignal:
+		return withCode(exitFailure, whyLost(s, m.Key())) // the signal was the supervisor's
 	case r.Expired || held.Lost():
 		return withCode(max(r.Code, exitFailure), whyLost(s, m.Key()))
 	case r.Code != 0:

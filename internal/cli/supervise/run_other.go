@@ -11,6 +11,9 @@ import (
 func (c *Command) Run() Result {
 	cmd := exec.Command(c.Args[0], c.Args[1:]...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = c.Env, c.Stdout, c.Stderr
+	if c.PassesInput {
+		cmd.Stdin = c.Stdin
+	}
 	if err := cmd.Start(); err != nil {
 		return failed(err)
 	}

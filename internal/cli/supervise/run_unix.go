@@ -106,7 +106,10 @@ func (c *Command) startSupervisor(path string) (_ *exec.Cmd, link *os.File, _ er
 	defer func() { _ = theirs.Close() }()
 	cmd := &exec.Cmd{Path: program, Args: append([]string{supervisorName, path}, c.Args...),
 		Env: c.Env, Stdin: theirs, Stdout: c.Stdout, Stderr: c.Stderr}
-	if err := cmd.Start(); err != nil {
+	if err = sendInput(link, c.input()); err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
 		_ = link.Close()
 		return nil, nil, err
 	}

@@ -23,6 +23,9 @@ const (
 	looksPerTTL = 20
 )
 
+// CodeOfSignal is the exit code of etcd's "lock" if a signal has ended its command.
+const CodeOfSignal = 255
+
 // Lease is a lease that the caller renews.
 type Lease interface {
 	ValidUntil() time.Time
@@ -33,10 +36,12 @@ type Lease interface {
 type Command struct {
 	Args []string
 	Env  []string
-	// The command gets Stdin only if that is the terminal, and the caller is in its foreground.
-	Stdin  io.Reader
-	Stdout io.Writer
-	Stderr io.Writer
+	// The command gets the caller's terminal as Stdin only if the caller is in its foreground. It
+	// gets another file or a pipe only with PassesInput.
+	Stdin       io.Reader
+	PassesInput bool
+	Stdout      io.Writer
+	Stderr      io.Writer
 
 	Lease Lease
 	Stop  <-chan struct{} // closed to end the command
@@ -45,7 +50,7 @@ type Command struct {
 
 // Result says how a command has ended.
 type Result struct {
-	Code    int    // the exit code; 1 if the command has none
+	Code    int    // the exit code; CodeOfSignal after a signal, and 1 if it could not start
 	Failure string // such as "exit status 7"; empty for code 0
 	Expired bool   // the command was stopped because the lease was not renewed in time
 }

@@ -53,12 +53,16 @@ func supervise(path string, args []string) Result {
 		}
 	}
 	signal.Notify(exits, unix.SIGCHLD, unix.SIGPIPE) // a closed stderr must not end this process
+	input, err := receiveInput(os.Stdin)
+	if err != nil {
+		return failed(fmt.Errorf("cannot pass the input on to the command: %w", err))
+	}
 	orders := readOrders()
 	s := &supervisor{order: <-orders}
 	if systemClock() >= s.order.TermAt {
 		return Result{Expired: true}
 	}
-	if err := s.start(path, args); err != nil {
+	if err := s.start(path, args, input); err != nil {
 		return failed(err)
 	}
 	for {
@@ -95,10 +99,14 @@ func readOrders() <-chan order {
 	return orders
 }
 
-func (s *supervisor) start(path string, args []string) error {
+func (s *supervisor) start(path string, args []string, input *os.File) error {
 	adoptOrphans()
 	cmd := &exec.Cmd{Path: path, Args: args, Stdout: os.Stdout, Stderr: os.Stderr,
 		SysProcAttr: child.DieWithParent()}
+	if input != nil {
+		defer func() { _ = input.Close() }()
+		cmd.Stdin = input
+	}
 	if s.order.Terminal {
 		if tty, err := os.OpenFile("/dev/tty", os.O_RDWR, 0); err == nil {
 			defer func() { _ = tty.Close() }()
@@ -188,7 +196,7 @@ func (s *supervisor) reap() (childless bool) {
 		}
 		s.endedAt = systemClock()
 		if status.Signaled() {
-			s.result.Code, s.result.Failure = 1, "signal: "+status.Signal().String()
+			s.result.Code, s.result.Failure = CodeOfSignal, "signal: "+status.Signal().String()
 			s.stop()
 		} else if code := status.ExitStatus(); code != 0 {
 			s.result.Code, s.result.Failure = code, fmt.Sprint("exit status ", code)

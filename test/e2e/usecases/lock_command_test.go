@@ -185,3 +185,30 @@ func TestTheCommandOfALockHasTheTerminal(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 5, c.exitCode())
 }
+
+func TestTheCommandOfALockGetsItsInputAndItsOwnToken(t *testing.T) {
+	t.Parallel()
+	m := process.StartSingle(t)
+	file := filepath.Join(t.TempDir(), "lines")
+	require.NoError(t, os.WriteFile(file, []byte("one\ntwo\n"), 0o600))
+	const nested = `lock outer -- sh -c 'export OUTER=$ETCD_LOCK_CREATE_REV; "$0" $1 lock inner --
+		sh -c "echo \${ETCD_LOCK_KEY%/*} \$((ETCD_LOCK_CREATE_REV > OUTER))"' "$0"`
+	for script, want := range map[string]string{
+		`echo new | "$0" lock job -- cat`:                           "new\n",
+		`head -c 3000000 /dev/zero | "$0" lock job -- wc -c`:        "3000000\n",
+		`yes | "$0" lock job -- head -n 1`:                          "y\n",
+		`{ "$0" lock job -- sh -c 'read line'; cat; } <"$1"`:        "two\n",
+		`echo new | "$0" lock job -- sh -c 'cat; cat <&3' 3<"$1"`:   "new\none\ntwo\n",
+		`"$0" lock job -- cat <&-`:                                  "",
+		`echo new | "$0" lock a -- "$0" lock b -- cat`:              "new\n",
+		`echo new | "$0" ctl lock job -- cat`:                       "",
+		`"$0" ` + strings.ReplaceAll(nested, "\n", ""):              "inner 1\n",
+		`"$0" ctl ` + strings.ReplaceAll(nested, "\n", "") + ` ctl`: "outer 0\n",
+	} {
+		cmd := exec.CommandContext(testtime.Context(t), "sh", "-c", script, process.Binary, file)
+		cmd.Env = append(os.Environ(), "ETCDCTL_ENDPOINTS="+m.URL())
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s: %s", script, out)
+		require.Equal(t, want, string(out), script)
+	}
+}
