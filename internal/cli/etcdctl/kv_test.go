@@ -247,6 +247,22 @@ func TestTxn(t *testing.T) {
 	})
 }
 
+func TestHarmlessTextInAComparison(t *testing.T) {
+	want, err := parseCompare(`value("a") = "1"`)
+	require.NoError(t, err)
+	for _, line := range []string{`value("a") = "1" # still "1"`, `value("a") = "1"#`,
+		`value("a") = "1";`, `value("a") = "1", // the old one`, `value( "a") = "1"`,
+		"value(\"a\")\t=\t\"1\"", "value(\"a\")\u00a0=\u00a0\"1\""} {
+		got, err := parseCompare(line)
+		require.NoError(t, err, line)
+		require.Equal(t, want.GetCompare().String(), got.GetCompare().String(), line)
+	}
+	for _, rest := range []string{` && value("b") = "9"`, `; value("b") = "9"`, ` "2"`, `2"`} {
+		_, err := parseCompare(`value("a") = "1"` + rest)
+		require.ErrorContains(t, err, "malformed comparison", rest)
+	}
+}
+
 func TestCompareGrammar(t *testing.T) {
 	for line, want := range map[string]string{
 		`ver("k") = "1"`:                   `key:"k"  version:1`,

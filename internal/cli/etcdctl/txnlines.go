@@ -5,6 +5,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/pflag"
 
@@ -23,16 +24,18 @@ func parseCompare(line string) (client.Cmp, error) {
 	if !ok {
 		return client.Cmp{}, malformed
 	}
-	key, rest, ok := cutQuoted(rest)
+	key, rest, ok := cutQuoted(skipSpace(rest))
 	if !ok || !strings.HasPrefix(rest, ")") {
 		return client.Cmp{}, malformed
 	}
-	op, rest, ok := strings.Cut(strings.TrimLeft(rest[1:], " \t"), " ")
-	if !ok {
+	rest = skipSpace(rest[1:])
+	end := strings.IndexFunc(rest, unicode.IsSpace)
+	if end < 0 {
 		return client.Cmp{}, malformed
 	}
-	value, rest, ok := cutQuoted(strings.TrimLeft(rest, " \t"))
-	if !ok || strings.TrimSpace(rest) != "" {
+	op := rest[:end]
+	value, rest, ok := cutQuoted(skipSpace(rest[end:]))
+	if !ok || !isRemark(rest) {
 		return client.Cmp{}, malformed
 	}
 	target, ok := map[string]func(string) client.Cmp{
@@ -68,6 +71,17 @@ func parseCompare(line string) (client.Cmp, error) {
 		want = n
 	}
 	return client.Compare(target(key), op, want), nil
+}
+
+func skipSpace(text string) string { return strings.TrimLeftFunc(text, unicode.IsSpace) }
+
+// isRemark reports whether the text behind a comparison means nothing: a comment, or marks that end
+// a line in other languages. etcd drops any text there, also a second comparison.
+func isRemark(text string) bool {
+	text = strings.TrimLeftFunc(text, func(r rune) bool {
+		return unicode.IsSpace(r) || r == ';' || r == ','
+	})
+	return text == "" || strings.HasPrefix(text, "#") || strings.HasPrefix(text, "//")
 }
 
 // parseRequest parses one request of a transaction: a get, put or del with the flags of the
