@@ -10,6 +10,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
@@ -96,24 +97,32 @@ func KeysOf(get client.Op) wire.Range { return wire.ParseRange(get.KeyBytes(), g
 func CheckRead(
 	ctx context.Context, c *client.Client, key string, rev int64, opts ...client.OpOption,
 ) (int64, error) {
+	header, err := CheckReadHeader(ctx, c, key, rev, opts...)
+	return header.GetRevision(), err
+}
+
+// CheckReadHeader is CheckRead for a caller that also needs the ID of the cluster.
+func CheckReadHeader(
+	ctx context.Context, c *client.Client, key string, rev int64, opts ...client.OpOption,
+) (*pb.ResponseHeader, error) {
 	opts = append(opts, client.WithRev(rev), client.WithKeysOnly(), client.WithLimit(1))
 	resp, err := c.Do(ctx, client.OpGet(key, opts...))
 	switch {
 	case err == nil:
-		return resp.Get().Header.Revision, nil
+		return resp.Get().Header, nil
 	case errors.Is(err, rpctypes.ErrCompacted):
-		return 0, fmt.Errorf("compaction has removed revision %d from the cluster (%w). "+
+		return nil, fmt.Errorf("compaction has removed revision %d from the cluster (%w). "+
 			"`cairn history` shows what is left. Only an archive or a backup has more", rev, err)
 	case errors.Is(err, rpctypes.ErrFutureRev):
-		return 0, fmt.Errorf("the cluster has not reached revision %d (%w). "+
+		return nil, fmt.Errorf("the cluster has not reached revision %d (%w). "+
 			"`cairn history` shows its revisions", rev, err)
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
-		return 0, fmt.Errorf("%w: this user may not read all of %q. "+
+		return nil, fmt.Errorf("%w: this user may not read all of %q. "+
 			"Name a prefix that its roles cover", err, key)
 	case errors.Is(err, rpctypes.ErrUserEmpty):
-		return 0, fmt.Errorf("%w: give --user", err)
+		return nil, fmt.Errorf("%w: give --user", err)
 	}
-	return 0, err
+	return nil, err
 }
 
 // Say prints a line of the result.

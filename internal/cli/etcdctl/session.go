@@ -30,6 +30,9 @@ const (
 // ErrReported ends a command with exit code 1, and prints nothing.
 var ErrReported = silently(exitFailure)
 
+// ExitSilently returns an error that ends a command with an exit code, and prints nothing.
+func ExitSilently(code int) error { return silently(code) }
+
 // BadArgs returns an error for wrong arguments or flag values.
 func BadArgs(format string, args ...any) error { return badArgs(format, args...) }
 
