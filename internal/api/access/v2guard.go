@@ -75,6 +75,15 @@ func (g *GRPC) authorizeGuest(
 	return nil
 }
 
+// AllowKeys judges a call by the view that it reads. A member that lags may have admitted the call
+// under older rules.
+func (g *GRPC) AllowKeys(v *machine.View, id auth.Identity, needs ...auth.Need) error {
+	if v.Auth.Enabled {
+		return v.Auth.Allow(id, needs...)
+	}
+	return g.allowGuest(v, needs...)
+}
+
 // allowGuest is authorizeGuest for needs. It accepts all while authentication of the v3 API is on.
 func (g *GRPC) allowGuest(v *machine.View, needs ...auth.Need) error {
 	if v.Auth.Enabled || g.KeyRules(v).Allow(auth.Guest, needs...) == nil {

@@ -51,7 +51,7 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	var read mvcc.Moment
 	cost := fair.RangeCost(s.View().KV, &q)
 	v, reserved, err := s.readView(ctx, cost, func(v *machine.View, kv mvcc.View) (int64, error) {
-		err := mayRead(v, id, &q)
+		err := s.mayRead(v, id, &q)
 		if err != nil {
 			return 0, err
 		}
@@ -80,7 +80,7 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 // new as the range needs it.
 func (s *kvServer) admitRange(ctx context.Context, q *wire.RangeRequest) error {
 	if err := s.access.Authorize(ctx, func(v *machine.View, id auth.Identity) error {
-		return mayRead(v, id, q)
+		return s.mayRead(v, id, q)
 	}); err != nil {
 		return err
 	}
@@ -213,8 +213,8 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 	var res *machine.TxnResult
 	var ops machine.OpCounts
 	read := func(v *machine.View, kv mvcc.View) (_ int64, err error) {
-		if v.Auth.Enabled {
-			if err := v.Auth.Allow(id, machine.TxnNeeds(nil, t, v.Leases)...); err != nil {
+		if s.access.KeyRules(v).Enabled {
+			if err := s.access.AllowKeys(v, id, machine.TxnNeeds(nil, t, v.Leases)...); err != nil {
 				return 0, err
 			}
 		}

@@ -66,9 +66,9 @@ func (c *service) await(p machine.Pending, err error) (machine.Result, error) {
 }
 
 // mayRead returns an error if the caller may not read the range.
-func mayRead(v *machine.View, id auth.Identity, q *wire.RangeRequest) error {
-	if !v.Auth.Enabled {
+func (c *service) mayRead(v *machine.View, id auth.Identity, q *wire.RangeRequest) error {
+	if !c.access.KeyRules(v).Enabled {
 		return nil
 	}
-	return v.Auth.Allow(id, auth.Read(wire.ParseRange(q.Key, q.End)))
+	return c.access.AllowKeys(v, id, auth.Read(wire.ParseRange(q.Key, q.End)))
 }

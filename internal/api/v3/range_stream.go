@@ -50,7 +50,7 @@ func (s *kvServer) rangeStream(st grpc.ServerStream) error {
 		return err
 	}
 	v := s.View()
-	if err := mayRead(v, id, &q); err != nil {
+	if err := s.mayRead(v, id, &q); err != nil {
 		return err
 	}
 	h := s.header(v.KV.Rev(), v.Term)
