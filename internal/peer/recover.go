@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -77,8 +78,8 @@ func (c *Client) AnnounceRecovery(ctx context.Context, url string) error {
 
 // ErrNoProof is the error of Recover for a caller that the member takes for a stranger.
 var ErrNoProof = errors.New("without a cluster secret, it obeys only a command that can write " +
-	"to its data directory. Run the command as the member's user or as root, with the full path " +
-	"in --data-dir")
+	"to its data directory. Run the command on the member's machine or in its pod, as the " +
+	"member's user or as root, with the full path in --data-dir")
 
 // Recover asks the member at a URL for its plan. With Begin, that member also carries it out.
 func (c *Client) Recover(
@@ -99,7 +100,7 @@ func (c *Client) Recover(
 	case a.lacksSecret():
 		return r, ErrSecret
 	case a.status == http.StatusUnauthorized:
-		return r, ErrNoProof
+		return r, fmt.Errorf("%w. It says: %.200q", ErrNoProof, bytes.TrimSpace(a.body))
 	case a.status != http.StatusOK:
 		return r, a.unexpected()
 	case json.Unmarshal(a.body, &r) != nil:

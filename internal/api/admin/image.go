@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -51,6 +52,9 @@ func (p Image) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// maxReasonBytes is how much of a refusal an error quotes.
+const maxReasonBytes = 500
+
 // FetchImage gets the state of the member at a peer URL, and the log index of this state. open
 // sends the request. The caller closes the body.
 func FetchImage(
@@ -69,12 +73,14 @@ func FetchImage(
 	}
 	applied, err = strconv.ParseUint(resp.Header.Get(appliedHeader), 10, 64)
 	if resp.StatusCode != http.StatusOK || err != nil {
+		reason, _ := io.ReadAll(io.LimitReader(resp.Body, maxReasonBytes))
 		resp.Body.Close()
 		if resp.StatusCode == http.StatusNotFound {
 			return 0, nil, fmt.Errorf("cairn: %s runs no cairn, and a heal cannot copy the data of an "+
 				"etcd: remove this member, and add it again with an empty data directory", url)
 		}
-		return 0, nil, fmt.Errorf("cairn: %s answers %s", url, resp.Status)
+		return 0, nil, fmt.Errorf("cairn: %s answers %s: %q", url, resp.Status,
+			bytes.TrimSpace(reason))
 	}
 	return applied, resp.Body, nil
 }

@@ -70,7 +70,12 @@ func TestRecoverNeedsTheDataDirectory(t *testing.T) {
 		require.Error(t, err, out)
 		require.Contains(t, out, "with the full path in --data-dir")
 	}
-	out, err := run(t, append(command, survivor.Dir)...)
+	out, err := run(t, append(command, survivor.Dir, "--initial-advertise-peer-urls",
+		strings.Replace(survivor.PeerURL(), "127.0.0.1", "localhost", 1))...)
+	require.Error(t, err, out)
+	require.Contains(t, out, "signed for another address than "+survivor.PeerURL())
+
+	out, err = run(t, append(command, survivor.Dir)...)
 	require.NoError(t, err, out)
 	require.Contains(t, out, "leads the cluster")
 	require.Empty(t, must(filepath.Glob(filepath.Join(survivor.Dir, "member", "recover-key*"))))
