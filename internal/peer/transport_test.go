@@ -231,6 +231,7 @@ func TestUnawareMember(t *testing.T) {
 	})
 	require.True(t, a.t.Peers()[0].Temporary)
 	require.Equal(t, []string{b.url}, a.t.Peers()[0].URLs)
+	require.Empty(t, a.t.ListedURLs(2), "a stranger could name an address, and show its key there")
 	// sent in a request, because member 1 refuses streams
 	b.t.Send([]*raftpb.Message{beat(2, 1, 1)})
 	a.await(1)
@@ -246,6 +247,7 @@ func TestUnawareMember(t *testing.T) {
 	connect(t, a, b)
 	require.Len(t, a.t.Peers(), 1)
 	require.False(t, a.t.Peers()[0].Temporary)
+	require.Equal(t, []string{b.url}, a.t.ListedURLs(2))
 	b.t.Send([]*raftpb.Message{beat(2, 1, 3)})
 	require.Equal(t, uint64(3), a.await(2)[1].GetTerm())
 }

@@ -71,6 +71,16 @@ func TestWithOnlyV2UsersAnAdministratorIsOneOfThem(t *testing.T) {
 	require.Equal(t, wire.ErrAuthNotEnabled, err)
 }
 
+func TestTheUsersOfEachAPICount(t *testing.T) {
+	u, _ := withBothAPIs(t)
+	require.True(t, u.g.HasUsers())
+
+	u, users := withOnlyV2(t)
+	require.True(t, u.g.HasUsers())
+	users.Enabled = false
+	require.False(t, u.g.HasUsers())
+}
+
 func TestTheMirrorClosesWhenGuestsMayNotReadAll(t *testing.T) {
 	u, users := withOnlyV2(t)
 	view := *u.View()

@@ -68,6 +68,13 @@ func (b *Member) Command(k wire.Kind, m proto.Message) {
 	b.Apply(&raftpb.Entry{Type: raftpb.EntryNormal.Enum(), Data: wire.AppendCommand(nil, c)})
 }
 
+// PutV2 sets a path of the v2 tree.
+func (b *Member) PutV2(path, value string) {
+	q := wire.V2Request{Method: wire.V2Put, Path: path, Val: value}
+	c := wire.Command{ID: 1, Kind: wire.KindV2, Body: q.Append(nil)}
+	b.Apply(&raftpb.Entry{Type: raftpb.EntryNormal.Enum(), Data: wire.AppendCommand(nil, &c)})
+}
+
 // Alarm raises an alarm of this member.
 func (b *Member) Alarm(t pb.AlarmType) {
 	b.Command(wire.KindAlarm, &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE,

@@ -8,7 +8,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/apitest"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -65,6 +67,19 @@ func TestEventsAreMerged(t *testing.T) {
 	require.EqualValues(t, 1, batch().Count, "another call still needs the feed")
 	leaveToo()
 	require.Empty(t, s.feed.changes)
+}
+
+func TestEventsLoseTheMirrorWhenItCloses(t *testing.T) {
+	m := apitest.NewMember(t)
+	m.PutV2(machine.MirrorRecord, "m")
+	e := &events{s: newServer(m), q: &inspectpb.EventsRequest{Ranges: []*inspectpb.Interval{{}}}}
+	require.NoError(t, e.check(t.Context()))
+	require.True(t, e.keys[0].has("m/key"))
+
+	m.PutV2(access.V2EnabledRecord, "true")
+	require.NoError(t, e.check(t.Context()))
+	require.False(t, e.keys[0].has("m/key"))
+	require.True(t, e.keys[0].has("other"))
 }
 
 func TestEventsAfterAHealToALowerRevision(t *testing.T) {
