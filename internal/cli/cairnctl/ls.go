@@ -15,7 +15,15 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-const largestListPage = 1000 // keys
+const (
+	largestListPage = 1000 // keys
+	// keysPerLine is how many keys a page may fetch for each line that the page before it has
+	// given. They cost about as much as a further request.
+	keysPerLine = 32
+	// widestListRange is the number of keys from which a request gets a shorter range. An etcd
+	// counts all keys of a range, whatever the limit is.
+	widestListRange = 4 * largestListPage
+)
 
 // listEntry is one line of `cairn ls`.
 type listEntry struct {
@@ -84,16 +92,15 @@ func prefixToList(ctx context.Context, kv client.KV, name string) (string, error
 	return name + "/", nil
 }
 
-// eachOfLevel reads one key of each deeper prefix, and continues behind that prefix. A page has at
-// most one key more than the run of plain keys before it, so few keys are fetched in vain.
+// eachOfLevel continues behind each deeper prefix, so it fetches few of the keys below a large one.
 func eachOfLevel(
 	ctx context.Context, kv client.KV, prefix string, revision int64, each func(listEntry) error,
 ) error {
-	end := client.GetPrefixRangeEnd(prefix)
-	from, plainRun := max(prefix, "\x00"), int64(0)
+	w := &levelWalk{prefix: prefix, scope: prefix, from: max(prefix, "\x00"), limit: 1}
 	for more := true; more; {
-		resp, err := kv.Do(ctx, client.OpGet(from, client.WithRange(end), client.WithKeysOnly(),
-			client.WithRev(revision), client.WithLimit(min(plainRun+1, largestListPage))))
+		resp, err := kv.Do(ctx, client.OpGet(w.from, client.WithKeysOnly(),
+			client.WithRange(client.GetPrefixRangeEnd(w.scope)), client.WithRev(revision),
+			client.WithLimit(w.limit)))
 		if errors.Is(err, rpctypes.ErrCompacted) && revision > 0 {
 			revision = 0 // the rest of the list has the present keys
 			continue
@@ -101,23 +108,68 @@ func eachOfLevel(
 		if err != nil {
 			return err
 		}
-
-		for _, found := range resp.Get().Kvs {
-			key := string(found.Key)
-			if key < from {
-				continue // its prefix is listed
-			}
-			entry := listEntry{Key: found.Key}
-			from, plainRun = key+"\x00", plainRun+1
-			if i := strings.IndexByte(key[len(prefix):], '/'); i >= 0 {
-				entry = listEntry{Key: found.Key[:len(prefix)+i+1], Prefix: true}
-				from, plainRun = wire.Prefix(string(entry.Key)).Hi, 0
-			}
+		entries := w.take(resp.Get().Kvs)
+		for _, entry := range entries {
 			if err := each(entry); err != nil {
 				return err
 			}
 		}
-		more = resp.Get().More && wire.Prefix(prefix).Contains(from)
+		more = w.advance(resp.Get(), entries)
 	}
 	return nil
+}
+
+// levelWalk chooses the requests of a list.
+type levelWalk struct {
+	prefix string
+	// scope is the prefix, or a longer one. The next request has only keys that begin with it.
+	scope    string
+	from     string
+	limit    int64
+	lines    int64
+	plainRun int64 // lines since the last deeper prefix
+}
+
+// take returns the new lines of a page.
+func (w *levelWalk) take(kvs []*client.KeyValue) (entries []listEntry) {
+	for _, found := range kvs {
+		key := string(found.Key)
+		if key < w.from {
+			continue // its prefix is listed
+		}
+		entry := listEntry{Key: found.Key}
+		w.from, w.plainRun = key+"\x00", w.plainRun+1
+		if i := strings.IndexByte(key[len(w.prefix):], '/'); i >= 0 {
+			entry = listEntry{Key: found.Key[:len(w.prefix)+i+1], Prefix: true}
+			w.from, w.plainRun = wire.Prefix(string(entry.Key)).Hi, 0
+		}
+		entries = append(entries, entry)
+	}
+	return entries
+}
+
+// advance prepares the next request, if there is one.
+func (w *levelWalk) advance(page *client.GetResponse, entries []listEntry) (more bool) {
+	if n := int64(len(entries)); n > 0 {
+		w.lines += n
+		ahead := min(w.lines/4, keysPerLine*n) // a short list fetches no key in vain
+		w.limit = min(max(w.plainRun, ahead)+1, largestListPage)
+	}
+	switch {
+	case !page.More:
+		w.from = max(w.from, wire.Prefix(w.scope).Hi)
+		if wire.Prefix(w.scope).Contains(w.from) {
+			return false // no key can follow the scope
+		}
+	case page.Count > widestListRange:
+		last := entries[len(entries)-1].Key
+		w.scope = string(last[:min(len(w.scope)+1, len(last))])
+	}
+	for !wire.Prefix(w.scope).Contains(w.from) {
+		if w.scope == w.prefix {
+			return false
+		}
+		w.scope = w.scope[:len(w.scope)-1]
+	}
+	return true
 }
