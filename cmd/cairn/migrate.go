@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -23,8 +24,10 @@ const migrateUsage = `usage: cairn migrate-v2 [flags]
 
 Copies the keys of the v2 API to v3 keys. A key with a time to live gets a lease. Directories are not
 copied. You can run the command again: it skips keys that are already there, and does not replace keys
-with other values unless you set --overwrite. The v2 API does not list hidden keys, whose names begin
-with an underscore: name them with --dir.
+with other values unless you set --overwrite.
+
+From a cairn, the command reads a snapshot, which needs an administrator. An etcd does not list hidden
+keys, whose names begin with an underscore: name them with --dir.
 
 `
 
@@ -125,6 +128,19 @@ func copyV2(files tlsfiles.Files, from v2client.Config, to client.Config, user, 
 	}
 	from.Username, from.Password, _ = strings.Cut(user, ":")
 	to.Username, to.Password, _ = strings.Cut(toUser, ":")
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	logins := []string{user}
+	if toUser != "" && slices.Equal(from.Endpoints, to.Endpoints) {
+		logins = append(logins, toUser)
+	}
+	member, err := findCairn(ctx, from)
+	if err != nil {
+		return migratev2.Report{}, err
+	}
+	if member != "" {
+		from.Endpoints = []string{member}
+	}
 	source, err := v2client.New(from)
 	if err != nil {
 		return migratev2.Report{}, err
@@ -136,8 +152,17 @@ func copyV2(files tlsfiles.Files, from v2client.Config, to client.Config, user, 
 	}
 	defer target.Close()
 	cfg.From, cfg.To = source, bounded{target, from.HeaderTimeout}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	defer stop()
+	if member == "" {
+		fmt.Fprintln(os.Stderr, "An etcd does not list hidden keys, whose names begin with _. "+
+			"Only those that --dir names are copied.")
+	} else {
+		snapshots := snapshotSource{client.Config{Endpoints: from.Endpoints,
+			DialTimeout: from.DialTimeout}, logins}
+		if strings.HasPrefix(member, "https://") {
+			snapshots.config.TLS = tls
+		}
+		cfg.From = &migratev2.WholeSource{API: source, Save: snapshots.save}
+	}
 	report, err := migratev2.Run(ctx, cfg)
 	return report, etcdctl.WithReason(target, err)
 }

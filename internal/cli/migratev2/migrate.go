@@ -35,7 +35,7 @@ type Target interface {
 type Config struct {
 	From   Source
 	To     Target
-	Dirs   []string // directories to copy; hidden nodes are copied only if they are listed here
+	Dirs   []string // directories to copy; they may overlap
 	Prefix string   // beginning of the new keys; the old path follows
 	// Overwrite replaces keys that exist with another value. Without it they stay.
 	Overwrite bool
@@ -61,7 +61,7 @@ type entry struct {
 // Run copies the keys. After an error, the copied keys stay, and a second run continues.
 func Run(ctx context.Context, cfg Config) (Report, error) {
 	var r Report
-	byTTL := map[int64][]entry{}
+	byTTL, seen := map[int64][]entry{}, map[string]bool{}
 	for _, dir := range cfg.Dirs {
 		res, err := cfg.From.Get(ctx, dir, v2client.GetOptions{Recursive: true, Sorted: true,
 			Quorum: true})
@@ -71,7 +71,13 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 		if r.Index == 0 {
 			r.Index = res.Index
 		}
-		collect(res.Node, 0, cfg.Prefix, byTTL)
+		collect(res.Node, 0, func(e entry) {
+			if !seen[e.key] {
+				seen[e.key] = true
+				e.key = cfg.Prefix + e.key
+				byTTL[e.ttl] = append(byTTL[e.ttl], e)
+			}
+		})
 	}
 	for _, ttl := range slices.Sorted(maps.Keys(byTTL)) {
 		if err := cfg.copy(ctx, ttl, byTTL[ttl], &r); err != nil {
@@ -81,20 +87,20 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 	return r, nil
 }
 
-// collect sorts the keys by their TTL. A key expires together with its directory at the latest.
-func collect(n *v2client.Node, inherited int64, prefix string, byTTL map[int64][]entry) {
+// collect visits the keys below a node. A key expires together with its directory at the latest.
+func collect(n *v2client.Node, inherited int64, visit func(entry)) {
 	ttl := inherited
 	if n.TTL > 0 && (ttl == 0 || n.TTL < ttl) {
 		ttl = n.TTL
 	}
 	if !n.Dir {
 		if n.Key != "" {
-			byTTL[ttl] = append(byTTL[ttl], entry{prefix + n.Key, n.Value, ttl})
+			visit(entry{n.Key, n.Value, ttl})
 		}
 		return
 	}
 	for _, child := range n.Nodes {
-		collect(child, ttl, prefix, byTTL)
+		collect(child, ttl, visit)
 	}
 }
 

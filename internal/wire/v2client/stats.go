@@ -11,6 +11,7 @@ import (
 type Version struct {
 	Server  string `json:"etcdserver"`
 	Cluster string `json:"etcdcluster"`
+	Cairn   string `json:"cairn,omitempty"` // empty for an etcd
 }
 
 // Version returns the version of a server and of the cluster.
