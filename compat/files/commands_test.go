@@ -29,5 +29,11 @@ func TestLoadLsAndPutWithATTLWorkWithEtcd(t *testing.T) {
 		require.Regexp(t, `granted with TTL\(3600s\).* attached keys\(\[session\]\)`, sh(`
 			lease=$(cairn put session ann --ttl 1h | awk '/^lease/ {print $2}')
 			etcdctl lease timetolive --keys "$lease"`))
+
+		require.Contains(t, sh(`cairn load - --overwrite <<<'{"session": "bob", "apple": 2}'`),
+			"Loaded 2 keys.")
+		require.Contains(t, sh(`etcdctl lease timetolive --keys "$(etcdctl lease list | tail -1)"`),
+			"attached keys([session])")
+		require.Equal(t, "bob\n", sh("etcdctl get session --print-value-only"))
 	})
 }

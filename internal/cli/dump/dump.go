@@ -119,45 +119,46 @@ func dump(ctx context.Context, c *client.Client, o *past.OldKeys) error {
 	if o.Prefix == "" {
 		a.Note("A dump has no keys of the v2 API. `cairn backup` saves them, too.")
 	}
-	noteLeases(a, leased)
-	return nil
-}
-
-func noteLeases(a *command.App, keys int64) {
-	if keys > 0 {
-		a.Note("%s had a lease. A loaded key has none, and does not expire. "+
-			"`cairn load --skip-leased` leaves such keys out.", words.Counted(keys, "key"))
+	if leased > 0 {
+		a.Note("%s had a lease. `cairn load` leaves such keys out.", words.Counted(leased, "key"))
 	}
+	return nil
 }
 
 type loadOptions struct {
 	overwrite  bool
 	skipLeased bool
 	partial    bool
-	encoding   string // empty if the user has not named it
+	encoding   encodings
+	// needsLeases is set if the user relies on --skip-leased, so the file must tell the leases.
+	needsLeases bool
 }
 
 func LoadCommand(a *command.App) *cobra.Command {
 	var o loadOptions
+	var encodingFlag string
 	cmd := &cobra.Command{
 		Use:   "load FILE",
 		Short: "Writes the keys of a file into the cluster",
 		Long: `Writes the keys of a file into the cluster. The file comes from "cairn dump", from
 the console's export, from "get -w json", or from "consul kv export". Or it is
 flat, in plain text: {"KEY": "VALUE", ...}. It may be compressed with gzip, or
-joined from several files. The name - stands for standard input.
+joined from several files. The name - stands for standard input. Any other list
+of keys and values needs --encoding.
 
 The command checks the whole file before it writes. Keys that exist stay as they
-are. A large load is not atomic, and can be run again.`,
+are, and keys that had a lease are left out. A large load is not atomic, and can
+be run again.`,
 		Example: `  cairn load app.jsonl
   cairn dump app/ --endpoints old:2379 | cairn load - --endpoints new:2379`,
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) != 1 {
 				return etcdctl.BadArgs("name one file, or - for standard input")
 			}
-			if o.encoding != "" && o.encoding != encodingBase64 && o.encoding != encodingText {
-				return etcdctl.BadArgs("--encoding must be base64 or text")
+			if o.encoding, err = parseEncodings(encodingFlag); err != nil {
+				return etcdctl.BadArgs("--encoding: %w", err)
 			}
+			o.needsLeases = o.skipLeased && cmd.Flags().Changed("skip-leased")
 			name, in := "standard input", a.Stdin
 			if args[0] != "-" {
 				f, err := os.Open(args[0])
@@ -176,12 +177,15 @@ are. A large load is not atomic, and can be run again.`,
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVar(&o.overwrite, "overwrite", false, "also replace keys that exist")
-	f.BoolVar(&o.skipLeased, "skip-leased", false, "leave out keys that had a lease, such as locks")
-	f.BoolVar(&o.partial, "partial", false, "accept a dump without its last line, and do not warn of it")
-	f.StringVar(&o.encoding, "encoding", "",
-		"base64 or text, for all keys and values of a file that does not tell; in a flat file, "+
-			"for the values")
+	f.BoolVar(&o.overwrite, "overwrite", false,
+		"also replace keys that exist; they keep their leases")
+	f.BoolVar(&o.skipLeased, "skip-leased", true,
+		"leave out keys that had a lease, such as locks; with =false they never expire")
+	f.BoolVar(&o.partial, "partial", false,
+		"the file is a part of a dump: accept it without its first and last line")
+	f.StringVar(&encodingFlag, "encoding", "",
+		"text or base64, for a file that does not tell; text,base64 names it for keys, then for "+
+			"values. In a flat file, one word is for the values")
 	return cmd
 }
 
@@ -230,6 +234,10 @@ func load(
 	if done.Conflicts > 0 {
 		a.Say("Left alone: %s (--overwrite replaces them).", words.Counted(done.Conflicts, "existing key"))
 	}
+	if done.KeptLeases > 0 {
+		a.Note("%s had a lease in the cluster, and will still expire with it.",
+			words.Counted(done.KeptLeases, "key"))
+	}
 	noteLosses(a, file)
 	return nil
 }
@@ -247,20 +255,15 @@ func checkNoValue(ctx context.Context, c *client.Client, key string) error {
 
 // noteLosses tells where the loaded keys may differ from those that the file was made of.
 func noteLosses(a *command.App, file *dumpReader) {
-	if !file.skipLeased {
-		noteLeases(a, file.leased)
-	} else {
-		a.Say("Left out: %s with a lease.", words.Counted(file.leased, "key"))
-	}
-	if file.keyLike != "" {
-		a.Note("Warning: %.40q looks like a key of a flat file, and was not loaded: %v.",
-			file.keyLike, errMayBeFlat)
+	if file.leased > 0 && file.skipLeased {
+		a.Say("Left out: %s with a lease (--skip-leased=false loads them, and they never expire).",
+			words.Counted(file.leased, "key"))
+	} else if file.leased > 0 {
+		a.Note("%s had a lease. A loaded key has none, and does not expire.",
+			words.Counted(file.leased, "key"))
 	}
 	if n := file.unvalued.count; n > 0 {
 		a.Note(`Warning: the file has no value for %s, as after "get --keys-only".`, words.Counted(n, "key"))
-	}
-	if text := file.doubts.typed; text != "" {
-		a.Note("Warning: %.40q looks like plain text. It was read as base64, like the rest.", text)
 	}
 	if file.flagged > 0 {
 		a.Note("%s had flags in Consul. A loaded key has none.", words.Counted(file.flagged, "key"))

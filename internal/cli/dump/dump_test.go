@@ -33,7 +33,7 @@ func mustRevision(m *clitest.Member) int64 {
 
 func TestLoadKeepsExistingKeysAndChecksFirst(t *testing.T) {
 	m := clitest.Start(t, commands)
-	m.Put(m.NewLease(), "a", "old", "b", "")
+	m.Put(0, "a", "old", "b", "")
 	file := m.OK("get '' --prefix -w json")
 	m.OK("del b")
 	m.Put(0, "a", "new")
@@ -47,17 +47,18 @@ func TestLoadKeepsExistingKeysAndChecksFirst(t *testing.T) {
 		require.Contains(t, stderr, want)
 		require.Equal(t, map[string]string{"a": "new"}, m.All())
 	}
-	stdout, stderr := m.Run(0, file, "load -")
+	stdout, _ := m.Run(0, file, "load -")
 	require.Contains(t, stdout, "Loaded 1 key.\nLeft alone: 1 existing key")
-	require.Contains(t, stderr, "2 keys had a lease")
 	require.Equal(t, map[string]string{"a": "new", "b": ""}, m.All())
 	m.Run(0, file+dumpOf("b", "twice"), "load - --overwrite")
 	require.Equal(t, map[string]string{"a": "old", "b": "twice"}, m.All())
 }
 
-func rewrite(in io.Reader) (string, error) {
+func rewrite(in io.Reader) (string, error) { return rewriteWith(in, encodings{}) }
+
+func rewriteWith(in io.Reader, e encodings) (string, error) {
 	var pairs []string
-	r := &dumpReader{each: func(key, value []byte) error {
+	r := &dumpReader{loadOptions: loadOptions{encoding: e}, each: func(key, value []byte) error {
 		pairs = append(pairs, string(key), string(value))
 		return nil
 	}}
@@ -71,14 +72,14 @@ func TestDumpsAsPeopleSaveThem(t *testing.T) {
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
 	require.NoError(t, err)
 	const list = `[{"value": "AP8=", "key": "YQ==", "version": "1"},` + "\n" + `{"key": "Yg=="}]`
-	for _, file := range []string{strings.TrimSpace(want), "\ufeff" + windows, utf16, list,
+	for _, file := range []string{strings.TrimSpace(want), "\ufeff" + windows, utf16,
 		`{"header":{}} {"header":{"revision":3},"kvs":` + list + `,"count":2}`} {
 		got, err := rewrite(strings.NewReader(file))
 		require.NoError(t, err, file)
 		require.Equal(t, want, got)
 	}
 	for line, message := range map[string]string{
-		`{"key":"app/color"}`:          `the key "app/color" is not base64`,
+		`{"key":"app/color"}`:          "the file does not tell its encoding",
 		`{"key":"YQ==","value":1}`:     "the value is not a string",
 		`{"key":"YQ==","vale":"YQ=="}`: `unknown field "vale"`,
 		`{"value":"YQ=="}`:             "the key is missing",
@@ -96,6 +97,7 @@ func FuzzReadDump(f *testing.F) {
 	f.Add([]byte(`{"header":{},"kvs":[{"key":"YQ==","lease":7}],"more":true}`))
 	f.Add([]byte("\ufeff" + `[[{"key":"a\\","flags":0,"value":"true"}]]`))
 	f.Add([]byte(`{"a/b": "true", "c": "\u00e9"} {"d": "MQ=="}`))
+	f.Add([]byte(`{"a": -1.50e3, "b": false, "c": "\udce9"} [{"key":"YQ==","x":{"y":[]}}]`))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		whole, err := rewrite(bytes.NewReader(file))
 		pieces, errOfPieces := rewrite(iotest.OneByteReader(bytes.NewReader(file)))

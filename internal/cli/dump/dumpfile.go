@@ -7,16 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
-	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
 )
 
 const (
-	maxRecordBytes = 256 << 20 // bounds the memory for one key of a file
-	maxListDepth   = 8
+	maxRecordBytes  = 256 << 20 // bounds the memory for one key of a file
+	maxListDepth    = 8
+	maxRecordFields = 64 // an object with more fields is flat
 )
 
 // dumpInfo is what a file says beside keys and values.
@@ -27,7 +26,6 @@ type dumpInfo struct {
 	values   int64 // records with a value
 	unvalued unvalued
 	unended  int // dumps that have begun, less those that have ended
-	doubts   encodingDoubts
 
 	tellsLeases bool // the form of the file marks keys with a lease
 }
@@ -39,7 +37,7 @@ type unvalued struct {
 }
 
 // dumpReader reads a sequence of JSON values: records, range responses, lists of both, and flat
-// objects. It holds one record at a time, because a response is one line of any length.
+// objects. It holds one record or key at a time, because a response is one line of any length.
 type dumpReader struct {
 	loadOptions
 	// each gets the keys. They count only if read returns no error.
@@ -56,8 +54,12 @@ type dumpReader struct {
 	inLine bool // the last line that it has got has no end
 	atLast bool // the latest record has ended a dump
 
-	lastFlat map[string]string // the latest flat object
-	keyLike  string            // the first result of keyLikeField
+	inResponse bool // in the list "kvs"
+	hasMark    bool // of the first or the last line of a dump
+	untold     bool // a record was taken for a line of a dump, which only a mark can confirm
+
+	flatObjects int64
+	flatKeys    bulk.Spool // see checkFlatKeys
 }
 
 func (r *dumpReader) read(file io.Reader) (err error) {
@@ -65,6 +67,9 @@ func (r *dumpReader) read(file io.Reader) (err error) {
 		return explainSyntax(err)
 	}
 	r.json = json.NewDecoder(r)
+	r.json.UseNumber()
+	r.flatKeys = bulk.Spool{Order: bulk.ByKey}
+	defer r.flatKeys.Close()
 	for {
 		first, err := r.json.Token()
 		if err == io.EOF {
@@ -83,11 +88,14 @@ func (r *dumpReader) read(file io.Reader) (err error) {
 		return errors.New("the dump is cut short: it ends within a line. Copy or " +
 			"dump it again. If you have removed lines on purpose, add --partial")
 	}
-	if r.skipLeased && !r.tellsLeases {
+	if r.untold && !r.hasMark {
+		return errUntold
+	}
+	if r.needsLeases && !r.tellsLeases {
 		return errors.New("the file does not tell which keys had a lease: " +
 			"dump them again with this release, or leave out --skip-leased")
 	}
-	return cmp.Or(r.doubts.judge(r.overwrite), r.unvalued.err)
+	return cmp.Or(r.checkFlatKeys(), r.unvalued.err)
 }
 
 // lacksEnd reports whether the last line of a dump is missing, and the user has not announced that.
@@ -142,210 +150,61 @@ func (r *dumpReader) value(first json.Token, depth int) error {
 	}
 }
 
-// dumpObject is a record or a range response.
-type dumpObject struct {
-	key      *string // nil if missing or null
-	value    *string
-	response bool
-	consul   bool // the key is plain text, and the value is base64
-	v2       bool // both are plain text
-	base64   bool // the record says that both are base64
-	leased   bool
-	last     bool   // of a dump
-	unknown  string // the name of a field
-}
-
 // object reads an object after its "{".
 func (r *dumpReader) object(depth int) error {
-	var o dumpObject
+	o := dumpObject{outermost: depth == 0 && r.unended == 0}
 	var fields []jsonField
 	for r.json.More() {
-		token, err := r.json.Token()
+		if len(fields) == maxRecordFields {
+			if o.outermost && !o.response && isFlat(fields) {
+				return r.flat(fields)
+			}
+			return fmt.Errorf("a record has more than %d fields: %w. Note that %w",
+				maxRecordFields, errNoDump, errMayBeFlat)
+		}
+		f, err := r.nextField()
+		if err == nil && f.isNested() {
+			err = r.nested(&o, f, depth)
+		}
 		if err != nil {
 			return err
 		}
-		name, _ := token.(string)
-		if strings.EqualFold(name, "kvs") {
-			o.response = true
-			err = r.responseKeys(depth + 1)
-		} else {
-			fields = append(fields, jsonField{name: name})
-			err = r.json.Decode(&fields[len(fields)-1].raw)
-		}
-		if err != nil {
-			return err
-		}
+		fields = append(fields, f)
 	}
-	r.unused = 0
-	if _, err := r.json.Token(); err != nil {
+	if o.outermost && !o.response && isFlat(fields) {
+		return r.flat(fields)
+	}
+	if err := r.endObject(); err != nil {
 		return err
 	}
-	if depth == 0 && !o.response && r.unended == 0 { // anywhere else, an object is a record
-		if isFlat(fields) {
-			return r.flat(fields)
-		}
-		r.keyLike = cmp.Or(r.keyLike, keyLikeField(fields))
-	}
-	for _, f := range fields {
-		if err := r.field(&o, strings.ToLower(f.name), f.raw); err != nil {
-			return err
-		}
-	}
-	switch {
-	case o.response && o.key == nil:
-		return nil
-	case o.v2 && !o.consul && r.encoding == "":
-		return fmt.Errorf("%w. For a flat list of keys and values, add --encoding text", errV2Listing)
-	case o.key == nil && o.value != nil && o.unknown != "":
-		return fmt.Errorf("the key is missing: %w. Note that %w", errNoDump, errMayBeFlat)
-	case o.key == nil && o.unknown != "":
+	return r.record(&o, fields)
+}
+
+// nested reads the value of a field after its first bracket.
+func (r *dumpReader) nested(o *dumpObject, f jsonField, depth int) error {
+	switch name := strings.ToLower(f.name); {
+	case name == "kvs":
+		o.response = true
+		return r.responseKeys(f.token, depth+1)
+	case name == "header":
+		o.response = true
+	case otherResponses[name] != nil:
+		return otherResponses[name]
+	case o.outermost && name != "key" && name != "value" && name != "error" && name != "details":
 		return errTree
-	case o.key == nil || *o.key == "":
-		return fmt.Errorf("the key is missing: %w", errNoDump)
-	case o.value == nil && o.unknown != "": // perhaps "value" is misspelled
-		return fmt.Errorf("unknown field %.40q: %w. Note that %w", o.unknown, errNoDump,
-			errMayBeFlat)
 	}
-	return r.record(&o)
+	return r.skipNested()
 }
 
 // responseKeys reads the keys of a range response, which leaves out empty values. One value shows
 // that the response is not that of --keys-only.
-func (r *dumpReader) responseKeys(depth int) error {
-	first, err := r.json.Token()
-	if err != nil || first == nil {
-		return err
-	}
-	before := r.dumpInfo
-	err = r.value(first, depth)
+func (r *dumpReader) responseKeys(first json.Token, depth int) error {
+	before, outer := r.dumpInfo, r.inResponse
+	r.inResponse = true
+	err := r.value(first, depth)
+	r.inResponse = outer
 	if r.values > before.values {
 		r.unvalued = before.unvalued
 	}
 	return err
-}
-
-func (r *dumpReader) field(o *dumpObject, name string, raw json.RawMessage) error {
-	switch name {
-	case "key":
-		return decodeString(name, raw, &o.key)
-	case "value":
-		return decodeString(name, raw, &o.value)
-	case "create_revision", "version", "count", "createindex", "modifyindex":
-	case "mod_revision", "lockindex": // a whole record of etcd, or of Consul
-		r.tellsLeases = true
-	case "header":
-		o.response = true
-	case "more":
-		r.more = r.more || isSet(raw)
-	case "lease", "session":
-		o.leased = isSet(raw)
-	case "flags":
-		o.consul = true
-		if isSet(raw) {
-			r.flagged++
-		}
-	case "base64":
-		o.base64 = isSet(raw)
-	case "dump_begin":
-		if format, _ := strconv.Atoi(string(raw)); format > dumpFormat {
-			return fmt.Errorf("the dump has format %d: load it with a newer cairn", format)
-		}
-		if isSet(raw) {
-			r.unended++
-		}
-	case "dump_end":
-		o.last = isSet(raw)
-	case "createdindex", "modifiedindex":
-		o.v2 = true
-	case "error":
-		return fmt.Errorf("the program that wrote the file has failed: %.200s", words.Shown(string(raw)))
-	default:
-		o.unknown = name
-	}
-	if nested := raw[0] == '{' || raw[0] == '['; nested {
-		return otherResponses[name]
-	}
-	return nil
-}
-
-func isSet(raw []byte) bool {
-	text := string(bytes.Trim(raw, `"0`))
-	return text != "" && text != "null" && text != "false"
-}
-
-func decodeString(name string, raw []byte, to **string) error {
-	switch {
-	case *to != nil:
-		return fmt.Errorf("a record has the field %q twice: %w", name, errNoDump)
-	case !utf8.Valid(raw): // the decoder would replace such bytes
-		return fmt.Errorf("the %s is not UTF-8: save the file in UTF-8", name)
-	case json.Unmarshal(raw, to) != nil:
-		return fmt.Errorf("the %s is not a string: %w", name, errNoDump)
-	}
-	return nil
-}
-
-func (r *dumpReader) record(o *dumpObject) error {
-	key, value, err := r.decode(o)
-	if err != nil {
-		return err
-	}
-	r.tellsLeases = r.tellsLeases || o.leased || r.inDump(o)
-	r.atLast = o.last
-	if o.last {
-		r.unended--
-	}
-	valued := o.value != nil
-	if valued {
-		r.values++
-	}
-	if o.leased {
-		r.leased++
-		if r.skipLeased {
-			return nil
-		}
-	}
-	if !valued {
-		r.unvalued.count++
-		if r.mayEmpty != nil && r.unvalued.err == nil {
-			r.unvalued.err = r.mayEmpty(key)
-		}
-	}
-	return r.each(key, value)
-}
-
-// inDump reports whether a record belongs to a dump of format 2, which marks all binary data.
-func (r *dumpReader) inDump(o *dumpObject) bool { return r.unended != 0 || o.last }
-
-func (r *dumpReader) decode(o *dumpObject) (key, value []byte, err error) {
-	keyText, valueText := *o.key, *cmp.Or(o.value, new(""))
-	advice := "If all keys and values are plain text, add --encoding text"
-	if o.base64 || o.consul || r.inDump(o) {
-		advice = "This form of file has base64: write your changes in base64, too"
-		if r.encoding == encodingText {
-			return nil, nil, errors.New("leave out --encoding text. " + advice)
-		}
-	} else if r.encoding == encodingText {
-		return []byte(keyText), []byte(valueText), nil
-	}
-	k := encodeField([]byte(keyText))
-	if !o.consul {
-		if k, err = decodeField("key", keyText, advice); err != nil {
-			return nil, nil, err
-		}
-	}
-	v, err := decodeField("value", valueText, advice)
-	switch {
-	case err != nil:
-	case len(k.decoded) == 0:
-		err = fmt.Errorf("the key is missing: %w", errNoDump)
-	case o.base64 || r.encoding != "":
-	case !r.inDump(o):
-		r.doubts.add(k, v)
-	case isBinaryData(k.decoded):
-		err = ambiguousText(k.text)
-	case isBinaryData(v.decoded):
-		err = ambiguousText(v.text)
-	}
-	return k.decoded, v.decoded, err
 }

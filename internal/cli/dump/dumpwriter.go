@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bytes"
+	"encoding/base64"
 	"fmt"
 	"io"
 )
@@ -31,8 +32,8 @@ func (w *dumpWriter) add(key, value []byte, lease int64) error {
 	if w.keys > 0 {
 		b = append(b, "}\n"...)
 	}
-	k, v := encodeField(key), encodeField(value)
-	b = fmt.Appendf(b, `{"key":"%s","value":"%s"`, k.text, v.text)
+	encode := base64.StdEncoding.EncodeToString
+	b = fmt.Appendf(b, `{"key":"%s","value":"%s"`, encode(key), encode(value))
 	if lease != 0 {
 		b = fmt.Appendf(b, `,"lease":"%d"`, lease)
 	}

@@ -31,7 +31,7 @@ func TestOnlyAKnownValueEmptiesAKey(t *testing.T) {
 	m := clitest.Start(t, commands)
 	m.Put(0, "a", "", "b", "2")
 	whole, keys := m.OK("get '' --prefix -w json"), m.OK("get a --keys-only -w json")
-	const null = `{"key":"YQ==","value":null}`
+	const null = `{"key":"YQ==","value":null,"mod_revision":2}`
 	m.Run(0, null+dumpOf("b", "2"), "load - --overwrite") // it is empty already
 	m.Put(0, "a", "1")
 	for _, file := range []string{null, null + dumpOf("b", "3"), whole + keys, keys + whole} {
@@ -81,10 +81,10 @@ func TestOtherFormsAreNamed(t *testing.T) {
 		{`{"key":"YQ==","value":"","key":"Yg==","value":""}`, "twice"},
 		{"{\"key\":\"caf\xe9\",\"flags\":0}", "not UTF-8"},
 		{strings.Repeat("[", 1000), "expected"},
-		{`{"key":"PORT","value":""}`, `"PORT" may be plain text`},
-		{`{"key":"YQ==","value":"true"}`, `"true" may be plain text`},
-		{dumpOf("a", "1") + `{"key":"/app/tls","value":""}`, `"/app/tls" may be plain text`},
-		{strings.Replace(dumpOf("a", "\xff", "b", "1"), "MQ==", "5432", 1), `line 2: "5432" may`},
+		{`{"key":"PORT","value":""}`, "does not tell its encoding"},
+		{`{"key":"YQ==","value":"MQ=="}`, "does not tell its encoding"},
+		{dumpOf("a", "1") + `{"key":"/app/tls","value":""}`, "does not tell its encoding"},
+		{strings.Replace(dumpOf("a", "\xff", "b", "1"), "MQ==", "5432", 1), "line 2: this line"},
 	} {
 		_, err := rewrite(strings.NewReader(tc[0]))
 		require.ErrorContains(t, err, tc[1], tc[0])
@@ -117,7 +117,11 @@ func TestTheFlagsThatLoadAdvises(t *testing.T) {
 		{plain, "--encoding text", "/app", "true"},
 		{plain, "--encoding base64", "\xfd\xaa\x69", "\xb6\xbb\x9e"},
 		{`{"key":"a b","value":"é"}`, "--encoding text", "a b", "é"},
-		{`{"key":"/app","flags":0,"value":"true"}`, "--encoding base64", "/app", "\xb6\xbb\x9e"},
+		{plain, "--encoding text,base64", "/app", "\xb6\xbb\x9e"},
+		{plain, "--encoding base64,text", "\xfd\xaa\x69", "true"},
+		{`[{"key": "shop/db.host", "value": "ZGIuaW50ZXJuYWw="}]`, "--encoding text,base64",
+			"shop/db.host", "db.internal"},
+		{`{"key":"YQ==","value":"MQ=="}`, "--encoding base64", "a", "1"},
 		{cut, "--partial", "a", "1"},
 	} {
 		_, stderr := m.Run(1, tc.file, "load -")
@@ -129,20 +133,70 @@ func TestTheFlagsThatLoadAdvises(t *testing.T) {
 		m.Run(0, dump, "load -") // a dump needs no flag
 		m.OK("del '' --prefix")
 	}
+}
 
+func TestNoKeyOutlivesItsOwner(t *testing.T) {
+	m := clitest.Start(t, commands)
 	m.Put(0, "a", "1")
 	m.Put(m.NewLease(), "lock/1", "")
-	dump, stderr := m.Run(0, "", "dump ''")
-	require.Contains(t, stderr, "--skip-leased")
-	m.OK("del '' --prefix")
-	stdout, _ := m.Run(0, dump, "load - --skip-leased")
-	require.Equal(t, "Loaded 1 key.\nLeft out: 1 key with a lease.\n", stdout)
-	require.Equal(t, map[string]string{"a": "1"}, m.All())
+	dump, _ := m.Run(0, "", "dump ''")
+	const withTTL = `[{"key":"a","value":"1","ttl":0},{"key":"lock/1","value":"","ttl":30}]`
+	for file, flags := range map[string]string{
+		dump: "", m.OK("get '' --prefix -w json"): " --skip-leased", withTTL: " --encoding text",
+	} {
+		m.OK("del '' --prefix")
+		stdout, _ := m.Run(0, file, "load -"+flags)
+		require.Contains(t, stdout, "Loaded 1 key.\nLeft out: 1 key with a lease")
+		require.Equal(t, map[string]string{"a": "1"}, m.All())
+	}
+	m.Run(0, dump, "load - --skip-leased=false")
+	require.Equal(t, map[string]string{"a": "1", "lock/1": ""}, m.All())
+}
+
+func TestOverwriteTakesNoLease(t *testing.T) {
+	m := clitest.Start(t, commands)
+	for _, file := range []string{`{"held":"new"}`, `{"a":"new","held":"new","z":"new"}`} {
+		lease := m.NewLease()
+		m.Put(lease, "held", "old")
+		_, stderr := m.Run(0, file, "load - --overwrite")
+		require.Contains(t, stderr, "1 key had a lease in the cluster")
+		require.Equal(t, "new", m.All()["held"])
+		m.EndLease(lease)
+		require.NotContains(t, m.All(), "held")
+	}
+	require.Equal(t, map[string]string{"a": "new", "z": "new"}, m.All())
+}
+
+func TestAValueThatHasLostBytesIsRefused(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "app/blob", "v1\xff")
+	for _, text := range []string{`\ufffd`, "\ufffd", `\udce9`, "\xe9"} {
+		for _, file := range []string{`{"app/blob":"v1?"}`, `{"app/blob?":"v1"}`,
+			`[{"key":"app/blob","value":"v1?"}]`} {
+			_, stderr := m.Run(1, strings.Replace(file, "?", text, 1),
+				"load - --overwrite --encoding text")
+			require.Regexp(t, `"app/blob.* is not UTF-8.*cairn dump`, stderr)
+			require.Equal(t, map[string]string{"app/blob": "v1\xff"}, m.All())
+		}
+	}
+	m.Run(0, `{"app/blob":"77+9"}`, "load - --overwrite --encoding base64")
+	require.Equal(t, map[string]string{"app/blob": "\ufffd"}, m.All())
+}
+
+func TestAQuotaRefusesForCertain(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.OK("limit set --prefix shop/ --max-keys 1")
+	_, stderr := m.Run(1, `{"shop/a":1,"shop/b":2}`, "load -")
+	require.Contains(t, stderr, "Stopped after 0 of 2 writes. The cluster has refused the next 2.")
+	require.NotContains(t, stderr, "may have happened")
+	require.Empty(t, m.All())
 }
 
 // The files do not change. A script that knows only key and value reads the same as load.
 func TestStoredDumpsLoad(t *testing.T) {
-	for _, name := range []string{"testdata/dump1.jsonl", "testdata/dump2.jsonl"} {
+	for name, e := range map[string]encodings{
+		"testdata/dump1.jsonl": {values: encodingBase64}, "testdata/dump2.jsonl": {},
+	} {
 		file, err := os.ReadFile(name)
 		require.NoError(t, err)
 		var pairs []string
@@ -152,7 +206,7 @@ func TestStoredDumpsLoad(t *testing.T) {
 			pairs = append(pairs, string(record.Key), string(record.Value))
 		}
 		require.Len(t, pairs, 10)
-		got, err := rewrite(bytes.NewReader(file))
+		got, err := rewriteWith(bytes.NewReader(file), e)
 		require.NoError(t, err)
 		require.Equal(t, dumpOf(pairs...), got)
 	}
@@ -164,13 +218,14 @@ func TestEditedAndPartialFilesAreRefused(t *testing.T) {
 	_, tail, _ := strings.Cut(dump, "\n")
 	const format1 = `{"key":"YQ==","value":"/w=="}`
 	for _, tc := range [][3]string{
-		{dump, "--encoding text", "leave out --encoding text"},
-		{`{"key":"a","flags":0,"value":"MQ=="}`, "--encoding text", "leave out --encoding text"},
+		{dump, "--encoding text", "leave out --encoding"},
+		{dump, "--encoding text,base64", "leave out --encoding"},
+		{`{"key":"a","flags":0,"value":"MQ=="}`, "--encoding text", "leave out --encoding"},
 		{strings.Replace(dump, "MQ==", "hello world", 1), "", "write your changes in base64"},
-		{strings.Replace(dump, "MQ==", "myValue1", 1), "", `"myValue1" may be plain text`},
-		{dump + `{"key":"myAppKey","value":"myValue1"}`, "", `"myAppKey" may be plain text`},
-		{format1 + `{"key":"Yg==","value":"true"}`, "--overwrite", `"true" may be plain text`},
-		{format1, "--skip-leased", "does not tell which keys had a lease"},
+		{strings.Replace(dump, "MQ==", "myValue1", 1), "", "write that in base64"},
+		{dump + `{"key":"myAppKey","value":"myValue1"}`, "", "does not tell its encoding"},
+		{format1 + `{"key":"Yg==","value":"true"}`, "--overwrite", "does not tell its encoding"},
+		{format1, "--skip-leased --encoding base64", "does not tell which keys had a lease"},
 		{tail + `{"key":"Yw==","value":"MQ=="}`, "", "--partial"}, // sorted, and then cut
 	} {
 		_, stderr := m.Run(1, tc[0], strings.TrimSpace("load - "+tc[1]))
@@ -192,6 +247,9 @@ func TestAFilteredDumpLoadsWithAWarning(t *testing.T) {
 	require.Equal(t, map[string]string{"a": "1", "b": "2"}, m.All())
 	_, stderr = m.Run(0, lines[0]+lines[1], "load - --partial")
 	require.Empty(t, stderr)
+	m.OK("del b")
+	stdout, _ = m.Run(0, lines[1], "load - --partial")
+	require.Equal(t, "Loaded 1 key.\n", stdout)
 }
 
 func TestAKilledDumpEndsWithinALine(t *testing.T) {

@@ -2,101 +2,108 @@ package dump
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/base64"
+	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 )
 
-// Plain text such as "/app/tls" or "true" is also valid base64, of bytes that nobody wants. This
-// file finds such texts. The command load then asks for the encoding, and never chooses another.
+// Plain text such as "/app/tls" or "true" is also valid base64, so no key or value can tell its
+// encoding. The form of the file decides, or else the user.
 
-// The values of --encoding.
+// encoding says how the text of a key or a value stands for its bytes.
+type encoding string
+
 const (
-	encodingBase64 = "base64"
-	encodingText   = "text"
+	encodingBase64 encoding = "base64"
+	encodingText   encoding = "text"
 )
 
-// field is a key or a value.
-type field struct {
-	text    string // as in the file
-	decoded []byte
+// encodings is the value of --encoding, or what a form of file has. It is zero if it is not known.
+type encodings struct {
+	keys   encoding // empty if one word has named both
+	values encoding
 }
 
-func encodeField(b []byte) field { return field{base64.StdEncoding.EncodeToString(b), b} }
+var (
+	ofDump   = encodings{encodingBase64, encodingBase64}
+	ofConsul = encodings{encodingText, encodingBase64}
+)
 
-func decodeField(name, text, advice string) (field, error) {
-	b, err := base64.StdEncoding.DecodeString(text)
+func parseEncodings(text string) (e encodings, err error) {
+	if text == "" {
+		return e, nil
+	}
+	e.values = encoding(text)
+	if keys, values, two := strings.Cut(text, ","); two {
+		e = encodings{encoding(keys), encoding(values)}
+		err = e.keys.check()
+	}
 	if err != nil {
-		return field{}, fmt.Errorf("the %s %.40q is not base64. %s", name, text, advice)
+		return e, err
 	}
-	return field{text, b}, nil
+	return e, e.values.check()
 }
 
-func isBinaryData(b []byte) bool {
-	return !utf8.Valid(b) || bytes.ContainsFunc(b, func(r rune) bool {
-		return unicode.IsControl(r) && !unicode.IsSpace(r)
-	})
-}
-
-// typedWords matches words, numbers and paths. In real base64, 4 of 10 characters are capitals.
-var typedWords = regexp.MustCompile(
-	`^(/?[A-Z]?[a-z0-9][a-z0-9/]*|TRUE|NONE|NULL|INFO|WARN|PROD|TEST)$`)
-
-func (f field) looksTyped() bool {
-	return typedWords.MatchString(f.text) && isBinaryData(f.decoded)
-}
-
-// provesBase64 reports whether a key has what a key in plain text would not have.
-func (f field) provesBase64() bool {
-	const prefixBytes = 4
-	return strings.ContainsAny(f.text, "=+") || bytes.IndexByte(f.decoded, 0) >= 0 ||
-		len(f.decoded) >= prefixBytes && !isBinaryData(f.decoded[:prefixBytes]) && !f.looksTyped()
-}
-
-// encodingDoubts collects the signs that a file, or a part of it, is not base64.
-type encodingDoubts struct {
-	provenKeys bool   // a key proves that it is base64
-	binaryKey  string // the first key that decodes to binary data
-	typed      string // the first field that looks typed
-	// binarySizes has a bit for each size, modulo 64, of the other fields with binary data. Among
-	// many of one size, some look typed by chance.
-	binarySizes uint64
-	typedSizes  uint64
-}
-
-func (d *encodingDoubts) add(key, value field) {
-	d.provenKeys = d.provenKeys || key.provesBase64()
-	if d.binaryKey == "" && isBinaryData(key.decoded) {
-		d.binaryKey = key.text
-	}
-	for _, f := range []field{key, value} {
-		size := uint64(1) << (len(f.decoded) % 64)
-		if f.looksTyped() {
-			d.typedSizes |= size
-			d.typed = cmp.Or(d.typed, f.text)
-		} else if isBinaryData(f.decoded) {
-			d.binarySizes |= size
-		}
-	}
-}
-
-// judge returns an error if the user has to name the encoding.
-func (d *encodingDoubts) judge(overwrite bool) error {
-	switch {
-	case d.binaryKey != "" && !d.provenKeys:
-		return ambiguousText(d.binaryKey)
-	case d.typed != "" && d.binarySizes == 0, overwrite && d.typedSizes&^d.binarySizes != 0:
-		return ambiguousText(d.typed)
+func (e encoding) check() error {
+	if e != encodingBase64 && e != encodingText {
+		return errors.New("give base64 or text, or one for the keys and one for the values, " +
+			"as in text,base64")
 	}
 	return nil
 }
 
-func ambiguousText(text string) error {
-	return fmt.Errorf("%.40q may be plain text, or the base64 of binary data. "+
-		"If you have typed it into a dump, write it in base64. "+
-		"Otherwise add --encoding text or --encoding base64, for all keys and values", text)
+// decode returns the bytes of a key or a value. subject names it in an error.
+func (e encoding) decode(text string, subject func() string) ([]byte, error) {
+	if e == encodingBase64 {
+		decoded, err := base64.StdEncoding.DecodeString(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s is %w", subject(), errNoBase64)
+		}
+		return decoded, nil
+	}
+	// The decoder of JSON also writes this character, for a byte that is no UTF-8, and for half of
+	// a surrogate pair.
+	if strings.ContainsRune(text, utf8.RuneError) {
+		return nil, fmt.Errorf("%s is not UTF-8, or has U+FFFD, which stands for bytes that an "+
+			"export has lost. Save the file in UTF-8, or make it with `cairn dump`. If you mean "+
+			"that character, write the file in base64, and add --encoding", subject())
+	}
+	return []byte(text), nil
+}
+
+// decodePair returns the bytes of a key and of its value. Both encodings must be set.
+func (e encodings) decodePair(keyText, valueText string) (key, value []byte, err error) {
+	key, err = e.keys.decode(keyText, func() string {
+		return fmt.Sprintf("the key %.60q", keyText)
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(key) == 0 {
+		return nil, nil, errors.New("a key is empty: give it a name, or remove it")
+	}
+	value, err = e.values.decode(valueText, func() string {
+		return fmt.Sprintf("the value of %.60q", key)
+	})
+	return key, value, err
+}
+
+var (
+	errNoBase64 = errors.New("not base64")
+	errUntold   = errors.New("the file does not tell its encoding. Name it:\n" +
+		"  --encoding text         keys and values are plain text\n" +
+		"  --encoding text,base64  keys are plain text and values are base64, as for Consul\n" +
+		"  --encoding base64       both are base64, as in a dump without its first and last line\n" +
+		"  --encoding base64,text  keys are base64 and values are plain text")
+)
+
+// isBinaryData reports whether a dump marks a record with these bytes. Text that somebody has
+// typed into a dump mostly decodes to such bytes, and lacks the mark.
+func isBinaryData(b []byte) bool {
+	return !utf8.Valid(b) || bytes.ContainsFunc(b, func(r rune) bool {
+		return unicode.IsControl(r) && !unicode.IsSpace(r)
+	})
 }

@@ -1,7 +1,12 @@
 package dump
 
 import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,41 +25,61 @@ func TestAFlatFileLoadsAsText(t *testing.T) {
 
 func TestARecordInAListMayHaveAFieldWithASlash(t *testing.T) {
 	m := clitest.Start(t, commands)
-	m.Run(0, `[{"key": "YQ==", "value": "aGk=", "example.com/owner": "shop"}]`, "load -")
+	m.Run(0, `[{"key": "YQ==", "value": "aGk=", "example.com/owner": "shop"}]`,
+		"load - --encoding base64")
 	require.Equal(t, map[string]string{"a": "hi"}, m.All())
 }
 
-func TestARecordThatMayBeAFlatFileLoadsWithAWarning(t *testing.T) {
-	m := clitest.Start(t, commands)
-	_, stderr := m.Run(0, `{"a/b": "", "key": "YQ==", "value": "aGk="}`, "load -")
-	require.Contains(t, stderr, `"a/b" looks like a key of a flat file, and was not loaded`)
-	require.Equal(t, map[string]string{"a": "hi"}, m.All())
+func TestNumbersAndBooleansLoadAsTheyAreWritten(t *testing.T) {
+	got, err := rewrite(strings.NewReader(
+		`{"port": 8080, "rate": 1.50, "id": 1790000000000000001, "e": -1E+3, "tls": true}`))
+	require.NoError(t, err)
+	require.Equal(t, dumpOf("port", "8080", "rate", "1.50", "id", "1790000000000000001",
+		"e", "-1E+3", "tls", "true"), got)
+}
+
+// A refusal comes before the end of the file, and the keys before it are not kept.
+func TestALargeObjectIsReadKeyByKey(t *testing.T) {
+	var start strings.Builder
+	for i := range 10 * maxRecordFields {
+		fmt.Fprintf(&start, `"%d":1,`, i)
+	}
+	for rest, want := range map[string]string{
+		`"a":null,`: "is null", `"a":{"b":`: "make it flat", `"value":"x",`: "read as one record",
+	} {
+		for _, before := range []string{`"x":1,"y":1,`, start.String()} {
+			_, err := rewrite(io.MultiReader(strings.NewReader("{"+before+rest+start.String()),
+				iotest.ErrReader(errors.New("read too far"))))
+			require.ErrorContains(t, err, want)
+		}
+	}
 }
 
 func TestAnAmbiguousFlatFileNamesTheCause(t *testing.T) {
 	m := clitest.Start(t, commands)
 	const encoded = `{"a": "aGk=", "b": "MQ=="}`
 	for file, want := range map[string]string{
-		encoded:                              "all values look like base64",
-		`{"a": "1", "b": 8080}`:              `the value of "b" is not a string: write "8080"`,
-		`{"a": null}`:                        `the value of "a" is null`,
-		`{"a": "1", "a": "2"}`:               `the key "a" twice`,
-		`{"": "1"}`:                          "a key is empty",
-		"{\"caf\xe9\": \"1\"}":               "not UTF-8",
-		`{"a": "1", "b": {"c": "2"}}`:        "make it flat",
-		`{"a": "1", "key": "x"}`:             "is read as one record",
-		`{"a": "1", "value": "x"}`:           "is read as one record",
-		`{"name": "a"} {"name": "b"}`:        "may be records",
-		`[{"name": "a", "text": "1"}]`:       "the key is missing",
-		`{"error": "no leader", "code": 14}`: "has failed",
+		`{"a": "1", "key": "k", "value": "v"}`: `the field "a" would not be loaded`,
+		`{"a": null}`:                          `the value of "a" is null`,
+		`{"a": "1", "a": "2"}`:                 `the key "a" twice`,
+		`{"": "1"}`:                            "a key is empty",
+		"{\"caf\xe9\": \"1\"}":                 "not UTF-8",
+		`{"a": "1", "b": {"c": "2"}}`:          "make it flat",
+		`{"a": "1", "key": "x"}`:               "is read as one record",
+		`{"a": "1", "value": "x"}`:             "is read as one record",
+		`{"name": "a"} {"name": "b"}`:          "may be records",
+		`[{"name": "a", "text": "1"}]`:         "the key is missing",
+		`{"error": "no leader", "code": 14}`:   "has failed",
 	} {
 		_, stderr := m.Run(1, file, "load -")
 		require.Contains(t, stderr, want, file)
 		require.Empty(t, m.All())
 	}
 
-	m.Run(0, encoded, "load - --encoding text")
+	m.Run(0, encoded, "load -")
 	require.Equal(t, map[string]string{"a": "aGk=", "b": "MQ=="}, m.All())
 	m.Run(0, encoded, "load - --encoding base64 --overwrite")
 	require.Equal(t, map[string]string{"a": "hi", "b": "1"}, m.All())
+	m.Run(0, `{"Yg==": "Mg=="}`, "load - --encoding base64,base64 --overwrite")
+	require.Equal(t, map[string]string{"a": "hi", "b": "2"}, m.All())
 }

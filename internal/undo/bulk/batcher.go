@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/codes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/clock"
@@ -30,6 +29,8 @@ type Outcome struct {
 	Conflicts int64 // the key was not as the plan has seen it
 	Expired   int64 // the lease has ended
 	Denied    int64 // the lease also holds a key that the user may not write
+	// KeptLeases counts the writes of an unguarded plan whose key has a lease.
+	KeptLeases int64
 	// Revisions are those of the writes. They take at most 16 bytes for each txn.
 	Revisions Revisions
 }
@@ -39,11 +40,14 @@ type batcher struct {
 	Outcome
 	kv      client.KV
 	guarded bool
+	isCairn bool // false if it is not known
 	maxOps  int
 	refused *Spool          // gets the keys of the conflicts; may be nil
 	lost    map[string]bool // whether a key that another write needs has had a conflict
 	pending []Write
 	bytes   int
+	// rejected counts the writes of the last txn, if it has certainly written nothing.
+	rejected int64
 }
 
 func (b *batcher) add(ctx context.Context, w Write) error {
@@ -86,6 +90,16 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 		b.Written += int64(n)
 		revision := resp.Txn().Header.GetRevision()
 		b.Revisions.Add(revision, revision)
+		for _, w := range writes {
+			if w.keepsLease {
+				b.KeptLeases++
+			}
+		}
+	case err == nil && !b.guarded && n > 1: // a read of only the keys has no leases in etcd 3.7
+		return b.sendHalves(ctx, writes)
+	case err == nil && !b.guarded:
+		writes[0].keepsLease = !writes[0].keepsLease
+		return b.send(ctx, writes)
 	case err == nil:
 		rest := unchanged(writes, resp.Txn())
 		for _, w := range writes {
@@ -101,10 +115,7 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 		if tooMany {
 			b.maxOps = n / 2
 		}
-		if err := b.send(ctx, writes[:n/2]); err != nil {
-			return err
-		}
-		return b.send(ctx, writes[n/2:])
+		return b.sendHalves(ctx, writes)
 	case expired:
 		b.Expired++
 	case denied:
@@ -112,12 +123,21 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
 		return cmp.Or(findForbidden(ctx, b.kv, writes...), err)
 	default:
-		if !refused(err) {
+		if b.refuses(err) {
+			b.rejected = int64(n)
+		} else {
 			b.Unsure = int64(n)
 		}
 		return fmt.Errorf("write %s from %q on: %w", words.Counted(int64(n), "key"), writes[0].Key, err)
 	}
 	return nil
+}
+
+func (b *batcher) sendHalves(ctx context.Context, writes []Write) error {
+	if err := b.send(ctx, writes[:len(writes)/2]); err != nil {
+		return err
+	}
+	return b.send(ctx, writes[len(writes)/2:])
 }
 
 // lastResponse is how long an interrupted plan waits for the txn that is on its way.
@@ -135,12 +155,12 @@ func (b *batcher) await(ctx context.Context, txn client.Op) (client.OpResponse, 
 	return b.kv.Do(call, txn)
 }
 
-// refused reports whether an error proves that a txn has written nothing. A full quota does not:
-// etcd applies the write that fills it.
-func refused(err error) bool {
-	known, _ := errors.AsType[rpctypes.EtcdError](err)
-	return known.Code() == codes.InvalidArgument || known.Code() == codes.Unauthenticated ||
-		tooLarge(err) || client.RateLimited(err)
+// refuses reports whether an error proves that a txn has written nothing.
+func (b *batcher) refuses(err error) bool {
+	if errors.Is(err, rpctypes.ErrNoSpace) {
+		return b.isCairn // etcd applies the write that fills its database
+	}
+	return tooLarge(err) || !client.OutcomeUnknown(err)
 }
 
 // findForbidden names the first key that the user may not write, which an etcd does not tell. Its
@@ -176,11 +196,16 @@ func (b *batcher) txn(writes []Write) client.Op {
 	var ops, reads []client.Op
 	for _, w := range writes {
 		ops = append(ops, w.op())
-		if b.guarded {
+		switch {
+		case b.guarded:
 			compares = append(compares, client.Compare(client.ModRevision(w.Key), "=", w.Seen))
-			if len(writes) > 1 {
-				reads = append(reads, client.OpGet(w.Key, client.WithKeysOnly()))
-			}
+		case w.keepsLease:
+			compares = append(compares, client.Compare(client.LeaseValue(w.Key), "!=", 0))
+		default:
+			compares = append(compares, client.Compare(client.LeaseValue(w.Key), "=", 0))
+		}
+		if b.guarded && len(writes) > 1 {
+			reads = append(reads, client.OpGet(w.Key, client.WithKeysOnly()))
 		}
 	}
 	return client.OpTxn(compares, ops, reads)

@@ -13,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 )
@@ -46,7 +47,9 @@ func TestAnInterruptedPlanCountsEachWriteThatMayHaveHappened(t *testing.T) {
 		{time.Second, nil, "after 256 of 300 writes. The same"},
 		{time.Hour, nil, "after 128 of 300 writes. 128 more may have happened"},
 		{0, rpctypes.ErrTimeout, "after 128 of 300 writes. 128 more may have happened"},
-		{0, rpctypes.ErrInvalidAuthToken, "after 128 of 300 writes. The same"},
+		{0, rpctypes.ErrNoSpace, "after 128 of 300 writes. 128 more may have happened"},
+		{0, rpctypes.ErrInvalidAuthToken, "300 writes. The cluster has refused the next 128."},
+		{0, rpctypes.ErrNoLeader, "300 writes. The cluster has refused the next 128."},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, interrupt := context.WithCancel(t.Context())
@@ -76,4 +79,17 @@ func TestAForbiddenKeyIsNamed(t *testing.T) {
 		require.ErrorContains(t, err, `may not write "`+key)
 		require.Zero(t, done.Unsure)
 	}
+}
+
+func TestAFullCairnRefusesForCertain(t *testing.T) {
+	p := planOf(t, func(_ context.Context, ops []client.Op) error {
+		if len(ops) == 1 {
+			return nil
+		}
+		return rpctypes.ErrNoSpace
+	})
+	p.access = &inspectpb.AccessAnswer{}
+	done, err := p.Run(t.Context())
+	require.ErrorContains(t, err, "The cluster has refused the next 128.")
+	require.Zero(t, done.Unsure)
 }

@@ -30,6 +30,8 @@ type Write struct {
 	Harmless bool
 	// Needs is a key that the plan writes earlier. A conflict of that one counts for this one, too.
 	Needs string
+
+	keepsLease bool // the key has a lease, and an unguarded plan must leave it that
 }
 
 func (w Write) size() int { return 2*len(w.Key) + len(w.Value) } // the compare has the key, too
@@ -38,6 +40,9 @@ func (w Write) op() client.Op {
 	if w.Delete {
 		return client.OpDelete(w.Key)
 	}
+	if w.keepsLease {
+		return client.OpPut(w.Key, w.Value, client.WithIgnoreLease())
+	}
 	return client.OpPut(w.Key, w.Value, client.WithLease(client.LeaseID(w.Lease)))
 }
 
@@ -45,7 +50,7 @@ func (w Write) op() client.Op {
 // changes nothing, and a compaction cannot take the old values away half-way.
 type Plan struct {
 	Client  *client.Client
-	guarded bool                    // each write checks Seen
+	guarded bool                    // each write checks Seen; else it keeps the lease of its key
 	access  *inspectpb.AccessAnswer // nil if the server does not tell
 	Count   int64
 	largest Write
@@ -77,8 +82,8 @@ func (p *Plan) Add(w Write) error {
 	case p.access == nil:
 	case !slices.ContainsFunc(p.access.Writable, covers):
 		return fmt.Errorf("%w: this user may not write %q", rpctypes.ErrPermissionDenied, w.Key)
-	case p.guarded && !slices.ContainsFunc(p.access.Readable, covers):
-		return fmt.Errorf("%w: this user may not read %q, to see whether it exists",
+	case !slices.ContainsFunc(p.access.Readable, covers):
+		return fmt.Errorf("%w: this user may not read %q, to see whether it exists, or has a lease",
 			rpctypes.ErrPermissionDenied, w.Key)
 	}
 	if p.Count++; w.Needs != "" {
@@ -96,12 +101,8 @@ func (p *Plan) Close() { p.writes.Close() }
 // permissions of both branches.
 func (p *Plan) CheckLargest(ctx context.Context) error {
 	w, ops := p.largest, []client.Op{p.largest.op()}
-	txn := client.OpTxn(nil, nil, ops)
-	if p.guarded {
-		never := client.Compare(client.ModRevision(w.Key), "<", 0)
-		txn = client.OpTxn([]client.Cmp{never}, ops, nil)
-	}
-	_, err := p.Client.Do(ctx, txn)
+	never := client.Compare(client.ModRevision(w.Key), "<", 0)
+	_, err := p.Client.Do(ctx, client.OpTxn([]client.Cmp{never}, ops, nil))
 	if errors.Is(err, rpctypes.ErrPermissionDenied) {
 		if named := findForbidden(ctx, p.Client, w); named != nil || w.Lease != 0 {
 			return named // the batcher leaves out a key whose lease is forbidden
@@ -131,7 +132,7 @@ func (p *Plan) Run(ctx context.Context) (Outcome, error) {
 		return Outcome{}, NothingWritten(err)
 	}
 	b := &batcher{kv: p.Client, guarded: p.guarded, maxOps: txnOps, refused: p.Refused,
-		lost: p.lost}
+		lost: p.lost, isCairn: p.access != nil}
 	if err := p.send(ctx, b); err != nil {
 		next := "The same command does the rest"
 		if p.Again != "" {
@@ -140,6 +141,10 @@ func (p *Plan) Run(ctx context.Context) (Outcome, error) {
 		if b.Unsure > 0 {
 			next = fmt.Sprintf("%d more may have happened, which makes %d. %s", b.Unsure,
 				b.Written+b.Unsure, next)
+		}
+		if b.rejected > 0 {
+			next = fmt.Sprintf("The cluster has refused the next %d. Remove the cause first. %s",
+				b.rejected, next)
 		}
 		// The cause comes last, because a caller may add to it.
 		return b.Outcome, fmt.Errorf("the writes are incomplete\nStopped after %d of %s. %s\n"+
