@@ -41,3 +41,16 @@ func quoteByHand(s string) string {
 	shown = strings.NewReplacer(`\\`, `\`, `\"`, `\x22`).Replace(shown[1 : len(shown)-1])
 	return stopMark("quote by hand") + ` "` + shown + `"`
 }
+
+// longestLineOfCmd is where cmd.exe cuts a line that somebody pastes.
+const longestLineOfCmd = 8191
+
+// Line returns a command that may be very long. cmd.exe must not run a part of it: a leading & is
+// an error of syntax there, and runs the command in PowerShell.
+func (sh Shell) Line(command string) string {
+	const room = len(" --yes") // that a person adds
+	if sh != Windows || len(command)+room <= longestLineOfCmd {
+		return command
+	}
+	return "& " + command + " <# too long for cmd.exe: use PowerShell #>"
+}

@@ -38,7 +38,7 @@ it needs no cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
   cairn dump app/ --backup snapshot.db > old.jsonl`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			f := cmd.Flags()
-			if err := o.Take(args, `name one prefix, or "" for all keys`); err != nil {
+			if err := o.Take(args, past.PrefixUsage()); err != nil {
 				return err
 			}
 			o.BackupLine = o.LineWithBackup("dump", "")

@@ -16,7 +16,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/backupfile"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
@@ -68,13 +67,10 @@ func (s *Selection) LineWithBackup(name, flags string) string {
 		flags += " --namespace " + namespace
 	}
 	flags += s.PatternFlags() + " --backup FILE"
-	switch {
-	case s.Namespaces != nil && s.Root() == kube.DefaultRoot:
+	if s.Namespaces != nil && s.Root() == kube.DefaultRoot {
 		return "cairn " + name + flags
-	case strings.HasPrefix(s.Prefix, "-"):
-		return "cairn " + name + flags + " -- " + layout.ShellKey(s.Prefix)
 	}
-	return "cairn " + name + " " + layout.ShellKey(s.Prefix) + flags
+	return commandLine(name, s.Prefix, flags)
 }
 
 const backupAdvice = "To take the keys from a backup: "

@@ -61,6 +61,7 @@ func (s *Selection) Take(args []string, usage string) error {
 	switch named := s.Namespaces != nil; {
 	case named && len(args) == 0:
 		s.Prefix, s.AnyRoot = string(kube.DefaultRoot), true
+	case len(args) == 0 && s.include != nil && !s.Spreads: // the patterns choose among all keys
 	case len(args) != 1:
 		return etcdctl.BadArgs("%s", usage)
 	case named:

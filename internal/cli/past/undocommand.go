@@ -51,10 +51,30 @@ func RevertLine(key string, revisions undo.Revisions, flags string) string {
 }
 
 func undoLine(key, flags string) string {
-	if strings.HasPrefix(key, "-") {
-		return "cairn undo" + flags + " -- " + layout.ShellKey(key)
+	return words.LocalShell.Line(commandLine("undo", key, flags))
+}
+
+// commandLine returns a command whose argument is a key or a prefix.
+func commandLine(name, key, flags string) string {
+	switch {
+	case strings.HasPrefix(key, "-"):
+		return "cairn " + name + flags + " -- " + layout.ShellKey(key)
+	case key != "" || words.LocalShell != words.Windows:
+		return "cairn " + name + " " + layout.ShellKey(key) + flags
+	case strings.Contains(flags, " --include "): // PowerShell 5 would drop an empty argument
+		return "cairn " + name + flags
 	}
-	return "cairn undo " + layout.ShellKey(key) + flags
+	return "cairn " + name + " " + allKeysByPattern() + flags
+}
+
+func allKeysByPattern() string { return "--include " + layout.ShellKey("*") }
+
+// PrefixUsage is the error of a command that needs one prefix.
+func PrefixUsage() string {
+	if words.LocalShell == words.Windows {
+		return "name one prefix, or give " + allKeysByPattern() + " for all keys"
+	}
+	return `name one prefix, or "" for all keys`
 }
 
 // NamespaceLine is undoLine for namespaces of Kubernetes.

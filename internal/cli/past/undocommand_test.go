@@ -23,4 +23,13 @@ func TestUndoLineForWindows(t *testing.T) {
 	require.Equal(t, `cairn undo "a b" --revisions "4,7-9" --archive= `+
 		`--cacert "C:\my dir\ca.crt" --auth-jwt-token << put the TOKEN here <<`,
 		RevertLine("a b", revisions, RepeatedFlags(cmd)))
+
+	require.Equal(t, `cairn undo --include "*" --at rev:3`, UndoLine("", 3, ""))
+	require.Equal(t, `cairn undo --at rev:3 --include a`, UndoLine("", 3, " --include a"))
+	require.Contains(t, PrefixUsage(), `--include "*"`)
+	for i := range int64(2000) {
+		revisions.Add(20+2*i, 20+2*i)
+	}
+	require.Regexp(t, `^& cairn undo a --revisions .* <# too long for cmd.exe: use PowerShell #>$`,
+		RevertLine("a", revisions, ""))
 }

@@ -150,3 +150,13 @@ func TestTheBackupOfAnotherClusterNeedsAFlag(t *testing.T) {
 		require.Equal(t, want, m.All())
 	})
 }
+
+// That is the printed command on Windows, where a shell may drop an empty argument.
+func TestAPatternCanStandForAllKeys(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a", "1", "/b", "2")
+	m.OK("del '' --prefix")
+	m.Run(128, "", "undo --revisions 3 --yes")
+	require.Contains(t, m.OK("undo --include * --revisions 3 --yes"), "Done: 2 keys.")
+	require.Contains(t, m.OK("dump --include *"), "Dumped 2 keys")
+}

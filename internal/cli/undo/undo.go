@@ -107,7 +107,7 @@ leaves out the objects that would destroy data or break the cluster, and names t
   cairn undo --namespace shop --namespace pay`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			u.Spreads = u.cascade
-			if err := u.Take(args, `name one prefix, or "" for all keys`); err != nil {
+			if err := u.Take(args, past.PrefixUsage()); err != nil {
 				return err
 			}
 			u.flags = past.RepeatedFlags(cmd, "at", "revisions", "yes", "pause-controllers") +
