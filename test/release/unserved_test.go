@@ -137,7 +137,7 @@ func writeAutopilot(t *testing.T, dir string) answers {
 func writeOffer(t *testing.T, dir string, a answers) {
 	const url = "http://localhost:2380"
 	must(output(dir, process.Binary, "restore", "backup.db", "--if-empty", "--data-dir", "data",
-		"--initial-advertise-peer-urls", url))(t)
+		"--initial-advertise-peer-urls", url, "--bump-revision", "0"))(t) // keeps the history
 	require.NoError(t, os.Remove(filepath.Join(dir, "backup.db")))
 	o := secondLine(t, filepath.Join(dir, "data"), "offer")
 	a.add("file offer", o["cluster"], o["me"], o["data"], false, 1, o["me"], []string{url})
