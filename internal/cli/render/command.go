@@ -42,15 +42,13 @@ If a template or its check fails, the last good file stays.`,
 			if err != nil {
 				return err
 			}
-			work := func(ctx context.Context, c *client.Client) error {
-				r := &renderer{app: a, keys: newKeyCopy(c), target: t}
-				if watch {
-					r.watch(ctx)
-					return nil
-				}
-				return r.once(ctx)
+			if watch {
+				return watchCluster(a, cmd, t)
 			}
-			return a.WithCluster(cmd, etcdctl.TextOnly, work)
+			once := func(ctx context.Context, c *client.Client) error {
+				return (&renderer{app: a, keys: newKeyCopy(c), target: t}).once(ctx)
+			}
+			return a.WithCluster(cmd, etcdctl.TextOnly, once)
 		},
 	}
 	cmd.Flags().StringVar(&confdir, "confdir", "", "folder of confd, with conf.d and templates")

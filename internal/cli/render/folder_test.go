@@ -39,6 +39,8 @@ func TestEachKeyBecomesAPrivateFile(t *testing.T) {
 func TestOnlyItsOwnFilesAreDeleted(t *testing.T) {
 	m, dir := clitest.Start(t, commands), t.TempDir()
 	save(t, dir, files{"mine": "1", "sub/mine": "1", "equal": "1"})
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "prepared"), 0o755))
+	m.Put(0, "app/prepared/x", "1")
 	m.Put(0, "app/equal", "1", "app/sub/x", "1", "app/deep/er/x", "1", "app/edited", "1",
 		"app/swap", "1", "other/x", "1")
 	m.OK("render app " + dir)
@@ -48,12 +50,13 @@ func TestOnlyItsOwnFilesAreDeleted(t *testing.T) {
 
 	_, stderr := m.Run(1, "", "render app "+dir)
 	require.Contains(t, stderr, `no key begins with "app/"`)
-	require.Len(t, filesIn(t, dir), 8)
+	require.Len(t, filesIn(t, dir), 9)
 
 	m.Put(0, "app/swap/x", "2", "app/deep", "2")
 	require.Contains(t, m.OK("render app "+dir), "Kept "+dir+"/edited")
 	require.Equal(t, files{"mine": "1", "sub/mine": "1", "equal": "1", "edited": "by hand",
 		"x": "1", "swap/x": "2", "deep": "2"}, filesIn(t, dir))
+	require.DirExists(t, filepath.Join(dir, "prepared"))
 }
 
 func TestNoKeyWritesOutsideOfTheFolder(t *testing.T) {
@@ -86,9 +89,10 @@ func TestTheRecordOfVersion1(t *testing.T) {
 		_, stderr := m.Run(1, "", "render app "+dir)
 		require.Contains(t, stderr, "is damaged, or comes from a newer cairn")
 	}
-	save(t, dir, files{"a/old": "1", name: "cairn render 1\n" + one + " \"a/old\"\n"})
+	save(t, dir, files{"a/old": "1", name: "cairn render 1\nfolder \"a\"\n" + one + " \"a/old\"\n"})
 	m.OK("render app " + dir)
 	require.Equal(t, files{"new": "1"}, filesIn(t, dir))
+	require.NoDirExists(t, filepath.Join(dir, "a"))
 	require.Equal(t, "cairn render 1\n"+one+" \"new\"\n", textOf(t, dir, name))
 }
 

@@ -49,13 +49,29 @@ func (w *folderWrite) touch(name string) {
 func (w *folderWrite) deleteAllBut(files []file) {
 	gone := maps.Clone(w.record.sums)
 	for _, f := range files {
-		delete(gone, f.path)
-	}
-	for _, path := range slices.Sorted(maps.Keys(gone)) {
-		if err := w.delete(path, gone[path]); err != nil {
-			w.fail(path, err)
-			continue
+		if gone[f.path] != folderMark {
+			delete(gone, f.path)
 		}
+	}
+	for _, path := range slices.Backward(slices.Sorted(maps.Keys(gone))) { // a folder after its files
+		if gone[path] == folderMark {
+			w.deleteFolder(path)
+		} else if err := w.delete(path, gone[path]); err != nil {
+			w.fail(path, err)
+		} else {
+			w.record.remove(path)
+		}
+	}
+}
+
+// deleteFolder deletes a recorded folder if this round has emptied it.
+func (w *folderWrite) deleteFolder(path string) {
+	name := filepath.FromSlash(path)
+	if !w.touched[name] {
+		return
+	}
+	// Remove fails for a folder that has other files, but it would remove a link.
+	if info, err := w.root.Lstat(name); err != nil || !info.IsDir() || w.root.Remove(name) == nil {
 		w.record.remove(path)
 	}
 }
@@ -64,6 +80,7 @@ func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errno.IsN
 
 func (w *folderWrite) delete(path, written string) error {
 	name, sum := filepath.FromSlash(path), ""
+	w.touch(name)
 	info, err := w.root.Lstat(name)
 	if isGone(err) {
 		return nil
@@ -82,13 +99,6 @@ func (w *folderWrite) delete(path, written string) error {
 		return err
 	}
 	w.app.Say("Deleted %s", w.shown(path))
-	w.touch(name)
-	for dir := filepath.Dir(name); dir != "."; dir = filepath.Dir(dir) {
-		// Remove fails for a folder that has other files, but it would remove a link.
-		if info, err := w.root.Lstat(dir); err != nil || !info.IsDir() || w.root.Remove(dir) != nil {
-			break
-		}
-	}
 	return nil
 }
 
@@ -109,6 +119,9 @@ func (w *folderWrite) write(ctx context.Context, files []file) (failed []string)
 	var staging errgroup.Group
 	staging.SetLimit(parallelCalls)
 	for i, f := range files {
+		if errs[i] = w.makeFolder(filepath.Dir(filepath.FromSlash(f.path))); errs[i] != nil {
+			continue
+		}
 		staging.Go(func() error {
 			if ctx.Err() == nil {
 				stages[i], errs[i] = w.stage(f)
@@ -153,6 +166,21 @@ func (w *folderWrite) write(ctx context.Context, files []file) (failed []string)
 	return failed
 }
 
+// makeFolder makes a folder and those above it, and records the new ones.
+func (w *folderWrite) makeFolder(name string) error {
+	if _, err := w.root.Stat(name); name == "." || !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := w.makeFolder(filepath.Dir(name)); err != nil {
+		return err
+	}
+	if err := w.root.Mkdir(name, 0o700); err != nil {
+		return err
+	}
+	w.record.set(filepath.ToSlash(name), folderMark)
+	return nil
+}
+
 // stage returns nil if the file is right. A file that exists keeps its mode and its owner.
 func (w *folderWrite) stage(f file) (*staged, error) {
 	name := filepath.FromSlash(f.path)
@@ -164,9 +192,6 @@ func (w *folderWrite) stage(f file) (*staged, error) {
 		return nil, nil
 	case old != nil:
 		return stage(w.root, name, f.content, old.access)
-	}
-	if err := w.root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-		return nil, err
 	}
 	return stage(w.root, name, f.content, private)
 }

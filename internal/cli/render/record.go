@@ -18,9 +18,13 @@ import (
 
 // recordHeader is the first line of a record, with the version of its format. Each other line has
 // the SHA-256 of a file in hex, a space, and its path with slashes as a quoted string of Go.
-const recordHeader = "cairn render 1\n"
+// A folder has folderMark in the place of the checksum.
+const (
+	recordHeader = "cairn render 1\n"
+	folderMark   = "folder"
+)
 
-// record lists the files that render has written for one prefix into a folder, and so may delete.
+// record lists the files and folders that render has made for one prefix, and so may delete.
 type record struct {
 	name    string
 	sums    map[string]string // by path

@@ -7,8 +7,46 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
+
+// watchCluster waits for the first login, because a machine may start before its cluster. A wrong
+// password ends the command: it cannot become right.
+func watchCluster(a *command.App, cmd *cobra.Command, t target) error {
+	cfg, err := a.Configure(cmd, etcdctl.TextOnly)
+	if err != nil {
+		return err
+	}
+	watch := func(ctx context.Context, c *client.Client) error {
+		(&renderer{app: a, keys: newKeyCopy(c), target: t}).watch(ctx)
+		return nil
+	}
+	for reported := ""; ; reported = err.Error() {
+		if err = a.WithClient(cmd, cfg, watch); !isOutage(err) {
+			return err
+		}
+		if err.Error() != reported {
+			a.Note("Error: %v", err)
+		}
+		if err := a.Sleep(cmd.Context(), time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+func isOutage(err error) bool {
+	if refusal, ok := errors.AsType[rpctypes.EtcdError](err); ok {
+		return refusal.Code() == codes.Unavailable || client.RateLimited(err)
+	}
+	return errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.Unavailable
+}
 
 // watcher is the state of a renderer with --watch.
 type watcher struct {

@@ -35,7 +35,7 @@ type scene struct {
 	onRead atomic.Pointer[func()]
 }
 
-func play(t *testing.T, keys []string, args string, story func(*scene)) {
+func play(t *testing.T, keys []string, args string, story func(*scene), before ...func(*scene)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &scene{Server: fakekv.StartOn(t, memnet.Listen), t: t}
 		s.Set(keys...)
@@ -52,6 +52,9 @@ func play(t *testing.T, keys []string, args string, story func(*scene)) {
 		s.OnWatch = func(*pb.WatchRequest) (*pb.WatchResponse, error) {
 			s.calls.Add(1)
 			return nil, nil
+		}
+		for _, prepare := range before {
+			prepare(s)
 		}
 		// The fake takes frequent pings for an attack.
 		line := "render --watch --keepalive-time 1000h --endpoints " + s.Addr + " " + args
@@ -268,5 +271,24 @@ func TestNoMishapEmptiesAFile(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestAWatchMayStartBeforeItsCluster(t *testing.T) {
+	for _, user := range []string{"", "--user ann:secret"} {
+		dir := t.TempDir()
+		play(t, []string{"app/a=1"}, user+" app "+dir, func(s *scene) {
+			s.wait(time.Minute)
+			require.Contains(t, s.stderr.String(), "Error: ")
+			s.Restart(s.t)
+			s.wait(time.Minute)
+			require.Equal(t, files{"a": "1"}, filesIn(t, dir))
+		}, func(s *scene) {
+			s.Stop()
+			if user != "" {
+				s.SetUser("ann", "secret", "root")
+				s.EnableAuth()
+			}
+		})
 	}
 }
