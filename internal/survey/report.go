@@ -174,6 +174,8 @@ type Member struct {
 	URLs    []string `json:"clientURLs,omitempty"`
 
 	PeerURLs []string `json:"peerURLs,omitempty"`
+	// AutoPromote is set for a learner that should become a voter. 0.9.0 does not send it.
+	AutoPromote bool `json:"autoPromote,omitempty"`
 }
 
 // Peer is the connection of a member to another one.

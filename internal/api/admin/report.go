@@ -76,7 +76,8 @@ func (p *Report) Make() *survey.Report {
 			Learner: o.IsLearner,
 			URLs:    o.ClientURLs,
 
-			PeerURLs: o.PeerURLs,
+			PeerURLs:    o.PeerURLs,
+			AutoPromote: o.AutoPromote,
 		})
 		if o.ID == m.MemberID() {
 			r.Learner = o.IsLearner

@@ -10,10 +10,22 @@ import (
 // besideEtcd reports whether a member is a cairn that only follows a cluster of etcd. Its operator
 // tries cairn out, so no advice may give it a vote.
 func (j *judge) besideEtcd(r *survey.Report) bool {
-	return r.Learner && r.Server == survey.Cairn && !j.joins(r.Member) && (r.Guest ||
-		slices.ContainsFunc(j.reports, func(o *survey.Report) bool {
-			return o.Server == survey.Etcd
-		}))
+	if !r.Learner || r.Server != survey.Cairn || j.joins(r.Member) || j.shouldVote(r.Member) {
+		return false
+	}
+	return r.Guest || slices.ContainsFunc(j.reports, func(o *survey.Report) bool {
+		return o.Server == survey.Etcd
+	})
+}
+
+// shouldVote reports whether the operator has added a learner for a promotion. An etcd that leads
+// does not know that, and neither does a learner that has its data from an etcd.
+func (j *judge) shouldVote(id string) bool {
+	return slices.ContainsFunc(j.reports, func(r *survey.Report) bool {
+		return slices.ContainsFunc(r.Members, func(m survey.Member) bool {
+			return m.ID == id && m.AutoPromote
+		})
+	})
 }
 
 // damagedLearners finds what the alarm CORRUPT tells of other members.

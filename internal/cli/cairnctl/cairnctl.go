@@ -25,6 +25,7 @@ func AddCommands(s *etcdctl.Session) {
 	shared := a.shared()
 	s.DiagnoseWith(a.diagnose)
 	s.FindSparesWith(isSpare)
+	s.AdviseWith(a)
 	s.Add("", a.upgradeCommand(), a.doctorCommand())
 	s.Add("member", a.memberStatus(), a.migrateCommand())
 	s.Add("member", screens.Top(shared), screens.Browse(shared))

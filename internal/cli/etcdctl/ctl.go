@@ -72,6 +72,7 @@ type app struct {
 
 	diagnosis diagnosis
 	isSpare   SpareTest // nil for none
+	advisor   Advisor   // nil for none
 }
 
 // Run executes the program and returns its exit code.

@@ -62,6 +62,10 @@ func (a *app) endpointHealth(cluster *bool) *cobra.Command {
 			if failed {
 				return errors.New("unhealthy cluster")
 			}
+			// Operators run this between two restarts. Under etcd's name, it keeps etcd's result.
+			if *cluster && len(a.Short) > 0 && a.hasAdvisor() {
+				return a.advisor.AwaitReserves(cmd, cfg)
+			}
 			return nil
 		},
 	}

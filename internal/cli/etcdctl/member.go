@@ -58,7 +58,11 @@ func (a *app) memberAdd() *cobra.Command {
 			if urls == "" {
 				return badArgs("member peer urls not provided")
 			}
-			out, c, err := a.session(cmd, memberFormats)
+			out, cfg, err := a.setup(cmd, memberFormats)
+			if err != nil {
+				return err
+			}
+			c, err := a.connectToAny(*cfg)
 			if err != nil {
 				return err
 			}
@@ -81,7 +85,11 @@ func (a *app) memberAdd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return out.print(memberAddView((*pb.MemberAddResponse)(resp), args[0], urls, out.hex))
+			err = out.print(memberAddView((*pb.MemberAddResponse)(resp), args[0], urls, out.hex))
+			if promote && a.hasAdvisor() {
+				a.advisor.TellPromotion(cmd, cfg, resp.Member.GetID())
+			}
+			return err
 		},
 	}
 	cmd.Flags().StringVar(&urls, "peer-urls", "", "comma separated peer URLs for the new member.")
