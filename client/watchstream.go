@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
 const (
@@ -101,7 +103,7 @@ func (ws *watchStream) run() {
 		select {
 		case s := <-ws.subc:
 			ws.subs[s], ws.used = true, true
-			ws.pending = append(ws.pending, s)
+			ws.add(s)
 		case <-ws.progressc:
 			ws.requestProgress()
 		case s := <-ws.gone:
@@ -132,6 +134,18 @@ func (ws *watchStream) run() {
 		}
 		ws.proceed()
 	}
+}
+
+// add takes a new watch.
+func (ws *watchStream) add(s *sub) {
+	if s.ctx.Value(refusal.HoldsStreamKey{}) == nil {
+		ws.pending = append(ws.pending, s)
+		return
+	}
+	if ws.conn == nil {
+		ws.connect()
+	}
+	s.markSettled()
 }
 
 // proceed creates pending watches. If there is no connection, it first opens one.

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/base/slowlock"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -23,6 +24,9 @@ type leases struct {
 	mu      sync.Mutex
 	streams map[string]*renewals // by credentials
 }
+
+// sharedStreams is the number of streams that clients with the same credentials share.
+const sharedStreams = 16
 
 // maxRenewals is the number of requests of one client that may wait for their responses.
 const maxRenewals = 128
@@ -47,13 +51,8 @@ type renewed struct {
 // serve handles the stream of one client: this goroutine sends, and another one reads requests. It
 // ends with the stream.
 func (l *leases) serve(ctx context.Context, st grpc.ServerStream) error {
-	shared, hadClients := l.join(ctx)
-	defer l.leave(shared)
-	if hadClients { // their streams may have outlived the token
-		if err := l.p.checkToken(ctx); err != nil {
-			return err
-		}
-	}
+	shared, leave := l.streamsFor(ctx)
+	defer leave()
 	waiting := make(chan *renewal, maxRenewals)
 	failed := make(chan error, 1)
 	others := len(l.p.client.Load().Endpoints()) - 1
@@ -108,19 +107,35 @@ func (l *leases) serve(ctx context.Context, st grpc.ServerStream) error {
 	}
 }
 
+// streamsFor returns the streams for a client. With a simple token it gets one of its own, at once:
+// that stream outlives the token, and the member decides what a later one may do.
+func (l *leases) streamsFor(ctx context.Context) (_ *renewals, leave func()) {
+	if !access.HasSimpleToken(ctx) {
+		shared := l.join(ctx)
+		return shared, func() { l.leave(shared) }
+	}
+	own := l.newRenewals(ctx, 1)
+	stop := context.AfterFunc(ctx, own.cancel) // open may wait for a connection
+	defer stop()
+	stream := &own.streams[0]
+	stream.mu.Lock()
+	defer stream.mu.Unlock()
+	_ = stream.open() // the first request tries again, and gets the error
+	return own, own.cancel
+}
+
 // join returns the shared streams for the credentials of a call.
-func (l *leases) join(ctx context.Context) (_ *renewals, hadClients bool) {
-	id, md := identityOf(ctx)
+func (l *leases) join(ctx context.Context) *renewals {
+	id, _ := identityOf(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := l.streams[id]
 	if r == nil {
-		r = newRenewals(withMetadata(l.p.ctx, md), id,
-			pb.NewLeaseClient(l.p.client.Load().ActiveConnection()))
+		r = l.newRenewals(ctx, sharedStreams)
 		l.streams[id] = r
 	}
 	r.clients++
-	return r, r.clients > 1
+	return r
 }
 
 // leave ends the shared streams after its last client.
@@ -133,17 +148,20 @@ func (l *leases) leave(r *renewals) {
 	}
 }
 
-// renewals are the streams to a member that several clients share.
+// renewals are the streams to a member for one client, or for several.
 type renewals struct {
 	identity string
 	clients  int // guarded by leases.mu
 	cancel   context.CancelFunc
-	streams  [16]renewalStream // by lease ID
+	streams  []renewalStream // by lease ID
 }
 
-func newRenewals(ctx context.Context, identity string, c pb.LeaseClient) *renewals {
-	r := &renewals{identity: identity}
-	ctx, r.cancel = context.WithCancel(ctx)
+// newRenewals returns streams with the credentials of a call. They outlast the call.
+func (l *leases) newRenewals(call context.Context, streams int) *renewals {
+	identity, md := identityOf(call)
+	ctx, cancel := context.WithCancel(withMetadata(l.p.ctx, md))
+	r := &renewals{identity: identity, cancel: cancel, streams: make([]renewalStream, streams)}
+	c := pb.NewLeaseClient(l.p.client.Load().ActiveConnection())
 	for i := range r.streams {
 		r.streams[i] = renewalStream{c: c, ctx: ctx, unanswered: make(chan struct{}, maxUnanswered),
 			mu: slowlock.New()}
@@ -175,15 +193,24 @@ type renewalStream struct {
 	waiting []*renewal                    // in the order of the requests, which members keep
 }
 
+// open does nothing if the stream is open. Its caller holds the lock.
+func (r *renewalStream) open() error {
+	if r.stream != nil {
+		return nil
+	}
+	st, err := r.c.LeaseKeepAlive(r.ctx, grpc.WaitForReady(false))
+	if err != nil {
+		return err
+	}
+	r.stream = st
+	go r.receive(st)
+	return nil
+}
+
 func (r *renewalStream) sendLocked(n *renewal) {
-	if r.stream == nil {
-		st, err := r.c.LeaseKeepAlive(r.ctx, grpc.WaitForReady(false))
-		if err != nil {
-			r.answer(n, renewed{err: err})
-			return
-		}
-		r.stream = st
-		go r.receive(st)
+	if err := r.open(); err != nil {
+		r.answer(n, renewed{err: err})
+		return
 	}
 	r.waiting = append(r.waiting, n)
 	// If the stream has failed, receive gets the reason.

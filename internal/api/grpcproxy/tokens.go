@@ -15,9 +15,10 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
-// A stream to a member outlives its simple token, and the proxy shares such streams. So the proxy
+// A stream to a member outlives its simple token, and the proxy shares watch streams. So the proxy
 // has two tasks. A new client must not use an open stream with a token that has expired. And a
 // client whose token has expired must go on, as it would at a member.
 
@@ -79,6 +80,17 @@ func (g *watchGroups) leave(identity string) {
 	}
 }
 
+// holdLogin opens a stream to the cluster while the simple token of a new client is valid. It stays
+// open also while the client has no watch.
+func (s *watchStream) holdLogin() {
+	if !access.HasSimpleToken(s.ctx) || s.p.checkToken(s.ctx) != nil {
+		return // the first watch gets the reason
+	}
+	s.unproven, s.admitted, s.holds = false, true, true
+	ctx := context.WithValue(s.ctx, refusal.HoldsStreamKey{}, true)
+	s.p.client.Load().Watch(withMetadata(ctx, s.upstream(false)), "")
+}
+
 // proveToken checks the token of a client that has joined a group, before its first watch. It
 // reports whether the watch may begin. If not, the client has got the reason.
 func (s *watchStream) proveToken() bool {
@@ -98,12 +110,12 @@ func (s *watchStream) proveToken() bool {
 }
 
 // tryOtherUpstream moves a new watcher, which a new stream to the cluster has refused, to the
-// stream of the client's other watchers. That one has opened while the token was valid.
+// stream of holdLogin or of the client's other watchers. That has opened while the token was valid.
 func (w *watcher) tryOtherUpstream() bool {
 	if w.key.notifies != w.progress || !access.HasSimpleToken(w.s.ctx) {
 		return false
 	}
-	open := false
+	open := w.key.notifies && w.s.holds
 	w.s.mu.Lock()
 	for _, other := range w.s.watchers {
 		open = open || other.key.notifies != w.key.notifies

@@ -28,6 +28,7 @@ type watchStream struct {
 	ctx    context.Context
 	st     grpc.ServerStream
 	group  string // see watchGroup
+	holds  bool   // see holdLogin
 	out    *queue
 	failed chan error // has space for one error
 	// listens is set while the client may wait for a progress response, or polls.
@@ -41,7 +42,7 @@ type watchStream struct {
 	unproven bool // see proveToken
 
 	// for the goroutine that sends
-	admitted bool               // the cluster has accepted a watch
+	admitted bool               // the cluster has accepted a watch, or the token
 	progress map[*watcher]bool  // watchers that a requested progress response still waits for
 	kinds    map[bool]bool      // the streams to the cluster that have got it: see upstream
 	answered []*watcher         // those that it no longer waits for
@@ -113,6 +114,7 @@ func (ws *watches) serve(ctx context.Context, st grpc.ServerStream) error {
 		}
 		s.watchers = nil
 	}()
+	s.holdLogin()
 	go s.receive() // ends with the stream
 	for {
 		select {
