@@ -28,7 +28,12 @@ func (s summed) head(body []byte) string {
 
 // read leaves the value as it is if the file is missing.
 func (s summed) read(d Dir, path string, value any) error {
-	b, err := vfs.ReadFile(d.fs(), path, maxSummed)
+	return s.readUpTo(d, path, maxSummed, value)
+}
+
+// readUpTo is read for a file with a limit of its own.
+func (s summed) readUpTo(d Dir, path string, maxBytes int64, value any) error {
+	b, err := vfs.ReadFile(d.fs(), path, maxBytes)
 	if vfs.IsNotExist(err) {
 		return nil
 	}

@@ -167,6 +167,8 @@ func (h *Host) tellSessions(all machine.Sessions) {
 			h.cfg.Sessions.Login(x.User, x.Token)
 		case machine.Logout:
 			h.cfg.Sessions.Logout(x.User)
+		case machine.Renewers:
+			h.cfg.Sessions.Renewers(x.Text)
 		}
 	}
 }

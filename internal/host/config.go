@@ -96,6 +96,8 @@ type Transport interface {
 type Sessions interface {
 	Login(user, token string)
 	Logout(user string) // all users if there is no name
+	Renewers(text string)
+	Skipped() // a snapshot has taken the place of entries
 }
 
 // Others asks other members what only they can tell or do. peer.Client is one.

@@ -152,6 +152,9 @@ func (h *Host) replace(mc *machine.Machine) {
 	h.limitIndex(mc.View()) // before a write can see the new index
 	h.tellSessions(logoutsBetween(h.machine().View().Auth, mc.View().Auth))
 	old := h.state.Swap(mc)
+	if h.cfg.Sessions != nil {
+		h.cfg.Sessions.Skipped()
+	}
 	if h.cfg.Probe != nil {
 		h.cfg.Probe.Replaced(mc)
 	}

@@ -215,6 +215,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.closers.push(s.host.HandOver)
 	s.noteStart(ctx)
 	s.watchRenewals(ctx)
+	s.keepRenewers()
 	s.rpc.SetReady()
 	s.quit = make(chan struct{})
 	s.closers.push(func() { close(s.quit) })

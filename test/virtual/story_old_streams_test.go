@@ -40,23 +40,25 @@ func tellOldStreams(t *testing.T, scenario func(t *testing.T, s oldStreams)) {
 		"simple": {}, "jwt": {JWT: true},
 		"simple-proxy": {Proxy: true}, "jwt-proxy": {JWT: true, Proxy: true},
 	} {
-		f.Passwords, f.TokenTTL = true, oldStreamTTL
-		t.Run(name, func(t *testing.T) {
-			tell(t, f, func(t *testing.T, s *story) {
-				s.ok(s.k.RoleAdd(s.ctx, "app"))
-				s.ok(s.k.RoleGrantPermission(s.ctx, "app", "app/", "app0",
-					clientv3.PermissionType(clientv3.PermReadWrite)))
-				s.ok(s.k.UserAdd(s.ctx, "app", "app"))
-				s.ok(s.k.UserGrantRole(s.ctx, "app", "app"))
-				time.Sleep(time.Second) // all members know the user
-				endpoints := s.URLs()
-				if f.Proxy {
-					endpoints = []string{s.ProxyURL()}
-				}
-				scenario(t, oldStreams{s, endpoints})
-			})
-		})
+		t.Run(name, func(t *testing.T) { tellOldStreamsWith(t, f, scenario) })
 	}
+}
+
+func tellOldStreamsWith(t *testing.T, f virtual.Features, scenario func(*testing.T, oldStreams)) {
+	f.Passwords, f.TokenTTL = true, oldStreamTTL
+	tell(t, f, func(t *testing.T, s *story) {
+		s.ok(s.k.RoleAdd(s.ctx, "app"))
+		s.ok(s.k.RoleGrantPermission(s.ctx, "app", "app/", "app0",
+			clientv3.PermissionType(clientv3.PermReadWrite)))
+		s.ok(s.k.UserAdd(s.ctx, "app", "app"))
+		s.ok(s.k.UserGrantRole(s.ctx, "app", "app"))
+		time.Sleep(time.Second) // all members know the user
+		endpoints := s.URLs()
+		if f.Proxy {
+			endpoints = []string{s.ProxyURL()}
+		}
+		scenario(t, oldStreams{s, endpoints})
+	})
 }
 
 func (s oldStreams) expire() { time.Sleep(2 * oldStreamTTL) }
@@ -228,14 +230,15 @@ func TestAClientThatLogsInOnceKeepsItsStreams(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, r.Events, 1)
 
-		// The token itself is of no use any more.
+		// The token itself is of no use any more, except for the lease that it has renewed.
 		another := p.watchStream()
 		for range 2 {
 			require.Contains(t, askForWatch(another, "app/first"), "invalid auth token")
 		}
 		renewals, err = pb.NewLeaseClient(p.conn).LeaseKeepAlive(p.ctx)
 		require.NoError(t, err)
-		require.ErrorIs(t, renewOn(renewals, lease), rpctypes.ErrGRPCInvalidAuthToken)
+		require.ErrorIs(t, renewOn(renewals, s.leased("app/other", 600)),
+			rpctypes.ErrGRPCInvalidAuthToken)
 		_, err = pb.NewKVClient(p.conn).Range(p.ctx, &pb.RangeRequest{Key: []byte("app/first")})
 		require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 	})
@@ -250,10 +253,48 @@ func TestAnEmptyOldStreamGoesOnOrEnds(t *testing.T) {
 		require.NoError(t, stream.Send(&pb.WatchRequest{RequestUnion: cancel}))
 		s.ok(stream.Recv())
 		s.expire()
-		if s.JWT || s.Proxy {
+		if s.JWT {
 			require.Contains(t, askForWatch(stream, "app/later"), "code = Unavailable")
 		} else {
 			require.Empty(t, askForWatch(stream, "app/later"))
+		}
+	})
+}
+
+func TestAnUnusedStreamOutlivesItsSimpleToken(t *testing.T) {
+	tellOldStreams(t, func(t *testing.T, s oldStreams) {
+		if s.JWT {
+			return
+		}
+		p := s.logInOnce()
+		first, second, notified := p.watchStream(), p.watchStream(), p.watchStream()
+		var renewals [2]pb.Lease_LeaseKeepAliveClient
+		for i := range renewals {
+			var err error
+			renewals[i], err = pb.NewLeaseClient(p.conn).LeaseKeepAlive(p.ctx)
+			require.NoError(t, err)
+		}
+		s.expire()
+
+		require.Contains(t, askForWatch(p.watchStream(), "app/x"), "invalid auth token")
+		require.NoError(t, notified.Send(&pb.WatchRequest{
+			RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{
+				Key: []byte("app/later"), ProgressNotify: true}}}))
+		created, err := notified.Recv()
+		require.NoError(t, err)
+		require.Empty(t, created.CancelReason)
+		require.Empty(t, askForWatch(first, "app/later"))
+		require.Empty(t, askForWatch(second, "app/later"))
+		s.put("app/later", "")
+		for _, stream := range []pb.Watch_WatchClient{first, second, notified} {
+			r, err := stream.Recv()
+			require.NoError(t, err)
+			require.Len(t, r.Events, 1)
+		}
+		for range 20 { // whichever stream the proxy would choose for a lease
+			for _, stream := range renewals {
+				require.NoError(t, renewOn(stream, s.leased("app/leased", 600)))
+			}
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/access/password"
+	"github.com/cairn-kv/cairn/internal/api/access/renewers"
 	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -23,6 +24,8 @@ type Users struct {
 	Passwords *password.Checker
 	// Tokens makes tokens and reads them.
 	Tokens token.Provider
+	// Renewers has the simple tokens that renew leases. It is nil with other tokens.
+	Renewers *renewers.Table
 	// AwaitApplied waits until this member has applied an entry of the log. It is set if tokens are
 	// made by logins in the log.
 	AwaitApplied func(ctx context.Context, index uint64) error
@@ -38,7 +41,8 @@ type Users struct {
 // everything acknowledged before.
 func New(view func() *auth.View, read func(context.Context) error, tokens token.Provider,
 	passwords *password.Checker) *Users {
-	return &Users{Passwords: passwords, Tokens: tokens, view: view, read: read}
+	return &Users{Passwords: passwords, Tokens: tokens, Renewers: token.RenewersOf(tokens),
+		view: view, read: read}
 }
 
 // View is the present table of users.

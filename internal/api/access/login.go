@@ -66,6 +66,11 @@ func (g *GRPC) identifyCall(ctx context.Context, call *Call, v *auth.View) (auth
 			return id, nil
 		}
 	}
+	if kept == nil {
+		if id, ok := g.recall(ctx, v); ok {
+			return id, nil
+		}
+	}
 	id, err := g.identify(ctx, v)
 	if call.keeps && kept == nil && err == nil && v.Enabled && HasSimpleToken(ctx) {
 		// The token belongs to the password of this table only if no other table has come since.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -178,7 +179,11 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 	}
 	m.started.Inc()
 	began := time.Now()
-	call := access.NewCall(st.Context())
+	ctx := st.Context()
+	if info.FullMethod == pb.Lease_LeaseKeepAlive_FullMethodName {
+		ctx = access.ForRenewals(ctx)
+	}
+	call := access.NewCall(ctx)
 	var a *audited // nil without an audit log
 	if g.cfg.Audit != nil {
 		a = g.beginRecord(call, info.FullMethod)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
-	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -85,20 +84,11 @@ func (k *keepAlives) receive() error {
 	if !ok {
 		return wire.Malformed()
 	}
-	who, err := k.access.Identify(k.ctx)
-	if err != nil {
+	if err := k.access.MayRenew(k.ctx, id); err != nil {
 		return err
 	}
-	v := k.View()
-	if v.Auth.Enabled {
-		if err := k.access.Known(k.ctx, v.Auth, who); err != nil {
-			return err
-		}
-		if err := v.Auth.Allow(who, machine.LeaseNeeds(nil, v.Leases, id, true)...); err != nil {
-			return err
-		}
-	}
 	if k.idle() {
+		v := k.View()
 		if ttl, ok := k.RenewAtOnce(id); ok {
 			return k.respond(k.header(v.KV.Rev(), v.Term), id, ttl)
 		}

@@ -3,6 +3,7 @@ package machine
 import (
 	"encoding/base64"
 	"strconv"
+	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
@@ -21,7 +22,10 @@ type Login struct {
 // Logout reports that the tokens of a user have become invalid. An empty User means all users.
 type Logout struct{ User string }
 
-// Sessions is a list of changes to tokens, in order. Each element is a Login or a Logout.
+// Renewers reports which tokens renew leases. wire.ParseRenewers reads the text.
+type Renewers struct{ Text string }
+
+// Sessions is a list of changes to tokens, in order. Each element is a Login, a Logout or Renewers.
 type Sessions []any
 
 // identity returns the user who sent the command.
@@ -126,7 +130,9 @@ func (m *Machine) authCommand(c *wire.Command, r *Result, eff *Effects) bool {
 		}
 	case wire.KindAuthenticate:
 		q, err := request[pb.InternalAuthenticateRequest](c)
-		if r.Err = err; err == nil {
+		if err == nil && announcesRenewers(q) {
+			eff.Sessions = append(eff.Sessions, Renewers{q.SimpleToken})
+		} else if r.Err = err; err == nil {
 			r.Token, r.Err = m.login(q)
 		}
 		if r.Err == nil && r.Token != "" {
@@ -207,6 +213,12 @@ func (m *Machine) hashOf(user, plain, hashed string) ([]byte, error) {
 		return nil, wire.ErrInvalidAuthMgmt
 	}
 	return b, nil
+}
+
+// announcesRenewers reports whether a login tells which tokens renew leases. It changes no state,
+// so members that refuse it as the login of an unknown user keep the same data.
+func announcesRenewers(q *pb.InternalAuthenticateRequest) bool {
+	return q.Name == "" && strings.HasPrefix(q.SimpleToken, wire.RenewersPrefix)
 }
 
 // login returns the new token of a user, or "" if the members do not keep tokens. The member that

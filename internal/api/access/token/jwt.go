@@ -236,10 +236,12 @@ func (s *signed) parse(token string) (auth.Identity, error) {
 	return auth.Identity{User: user, Revision: uint64(min(revision, maxRevision))}, nil
 }
 
-// Login, Logout and Close implement Provider. They do nothing, because no member stores these
-// tokens.
+// Login and the methods below it implement Provider. They do nothing, because no member stores
+// these tokens.
 func (s *signed) Login(string, string) {}
 func (s *signed) Logout(string)        {}
+func (s *signed) Renewers(string)      {}
+func (s *signed) Skipped()             {}
 
 // ForClient implements Provider.
 func (s *signed) ForClient(token string) string { return token }

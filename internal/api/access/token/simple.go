@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/api/access/renewers"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -31,6 +32,8 @@ type simple struct {
 	now   func() time.Time
 	most  int // maximum number of tokens
 	peers func() Peers
+
+	renewers *renewers.Table
 
 	mu     sync.Mutex
 	tokens map[string]*list.Element // of held
@@ -58,6 +61,8 @@ func newSimple(cfg Config) *simple {
 		byUse:  list.New(),
 		users:  map[string]map[string]struct{}{},
 		stop:   make(chan struct{}),
+
+		renewers: renewers.New(),
 	}
 	if s.peers == nil {
 		s.peers = func() Peers { return Peers{} }
@@ -74,6 +79,20 @@ func newSimple(cfg Config) *simple {
 	})
 	return s
 }
+
+// RenewersOf returns the tokens of a provider that renew leases, or nil if it stores no tokens.
+func RenewersOf(p Provider) *renewers.Table {
+	if s, ok := p.(*simple); ok {
+		return s.renewers
+	}
+	return nil
+}
+
+// Renewers implements Provider.
+func (s *simple) Renewers(text string) { s.renewers.Announced(text) }
+
+// Skipped implements Provider.
+func (s *simple) Skipped() { s.renewers.Missed() }
 
 // Close implements Provider.
 func (s *simple) Close() {

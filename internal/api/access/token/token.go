@@ -34,6 +34,10 @@ type Provider interface {
 	// name logs all users out.
 	Login(user, token string)
 	Logout(user string)
+	// Renewers is called with each announcement of renewers, and Skipped when a snapshot has taken
+	// the place of entries of the log.
+	Renewers(text string)
+	Skipped()
 	Close()
 }
 
@@ -106,6 +110,8 @@ func (noTokens) Issue(string, uint64, string) (string, error) {
 func (noTokens) ForClient(token string) string { return token }
 func (noTokens) Login(string, string)          {}
 func (noTokens) Logout(string)                 {}
+func (noTokens) Renewers(string)               {}
+func (noTokens) Skipped()                      {}
 func (noTokens) Close()                        {}
 
 func (noTokens) Identify(context.Context, string, uint64) (auth.Identity, error) {
