@@ -1,13 +1,14 @@
 package lifecycle
 
-import "time"
+import (
+	"time"
 
-// A cluster makes fewer revisions than one in each revisionEvery, on average. The count from
-// revisionEpoch has at most 14 digits until 2056, which is what clients in Lua print exactly.
-const (
-	revisionEvery = 10 * time.Microsecond
-	revisionEpoch = 1735689600 // 2025-01-01 UTC, in seconds of unix time
+	"github.com/cairn-kv/cairn/internal/state/machine"
 )
+
+// revisionEpoch is 2025-01-01 UTC, in seconds of unix time. The count from it has at most 14 digits
+// until 2056, which is what clients in Lua print exactly.
+const revisionEpoch = 1735689600
 
 // clockRevision returns a revision that no cluster has reached yet: see docs/decisions/0063.
 func (p *Process) clockRevision() int64 {
@@ -15,5 +16,5 @@ func (p *Process) clockRevision() int64 {
 	if clock := p.Config.Env().Clock; clock != nil {
 		now = clock
 	}
-	return max(0, int64(now().Sub(time.Unix(revisionEpoch, 0))/revisionEvery))
+	return max(0, int64(now().Sub(time.Unix(revisionEpoch, 0))/machine.RevisionEvery))
 }

@@ -373,7 +373,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 // drain takes what raft wants done. It reports whether there may be more.
 func (r *Replica) drain(now time.Duration) (again bool) {
 	d, out := &r.drained, &r.pending
-	r.raiseRestored()
+	r.raiseRestored(now)
 	r.node.PreferEntries(r.shared.InUse() >= cmp.Or(r.cfg.LargeBytes, largeDatabase))
 	held := r.holdsProposals()
 	r.node.Drain(now, d)
@@ -441,7 +441,7 @@ func (r *Replica) mayPropose() bool {
 
 // propose hands to raft what waits to be proposed.
 func (r *Replica) propose(now time.Duration) {
-	r.raiseRestored()
+	r.raiseRestored(now)
 	lead := r.node.Status().Leader
 	r.answers = r.shared.Propose(r.node, Route{
 		Etcd: lead != 0 && !r.roster().RunsCairn(lead) &&

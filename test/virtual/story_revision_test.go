@@ -101,6 +101,30 @@ func TestMembersAgreeThatWereRestoredOnDifferentDays(t *testing.T) {
 	})
 }
 
+func TestALongWaitForTheQuorumCountsForTheRaise(t *testing.T) {
+	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
+		s.setClocks(untilToday)
+		backup := s.savedSnapshot()
+		for _, m := range s.Members {
+			m.Wipe()
+			m.Restore(backup, false)
+		}
+		first, second := s.nth(0), s.nth(1)
+		first.Isolate()
+		first.Start()
+		second.Start()
+		time.Sleep(time.Minute)
+		// Another restore of the backup, which serves in the meantime, gets this revision.
+		sinceEpoch := time.Now().Add(untilToday).Sub(time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC))
+		meanwhile := int64(sinceEpoch / (10 * time.Microsecond))
+		time.Sleep(time.Second)
+
+		s.Repair()
+		require.NoError(t, first.Await())
+		require.Greater(t, s.get(s.at(first), "later").Header.Revision, meanwhile)
+	})
+}
+
 func TestARestoreRaisesTheRevisionWithoutARightClock(t *testing.T) {
 	tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
 		m, backup := s.Members[0], s.savedSnapshot()
