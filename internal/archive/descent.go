@@ -17,6 +17,8 @@ const (
 	retiredMarker = "retired"
 	// CopyOf precedes the timeline in the Source of a history that was restored without a bump.
 	CopyOf = "copy of "
+	// CopyOfBackup is the Source of such a history that comes from a file, and from no timeline.
+	CopyOfBackup = CopyOf + "a backup"
 )
 
 // Link says that a timeline has the data of an earlier one, up to an entry. The leader that begins
@@ -219,7 +221,7 @@ func (s *Shipper) linkAt(t *Timeline, index uint64, revision int64, from *histor
 
 // spans reports whether a timeline has the point at which a history has left its ancestor.
 func (t *Timeline) spans(p history.Point) bool {
-	if p.Source != "" {
+	if p.Source != "" && p.Source != CopyOfBackup {
 		return strings.TrimPrefix(p.Source, CopyOf) == t.Name
 	}
 	return p.History != 0 && p.History == t.head.History.Name() && t.Restorable() &&

@@ -39,6 +39,7 @@ type restoreFlags struct {
 	bump          uint64
 	markCompacted bool
 	raiseAtStart  bool
+	copiesFile    bool // "cairn restore FILE --bump-revision 0"
 	ifEmpty       bool
 }
 
@@ -79,6 +80,7 @@ file for each of them, with the same --initial-cluster and its own --name.`,
 					errors.New("snapshot restore requires exactly one argument")}
 			}
 			r.raiseAtStart = own && !r.fromArchive() && !cmd.Flags().Changed("bump-revision")
+			r.copiesFile = own && !r.fromArchive() && !r.raiseAtStart && r.bump == 0
 			if (r.bump > 0) != r.markCompacted {
 				return &exitError{exitBadArgs,
 					errors.New("--mark-compacted required if --revision-bump > 0")}
@@ -171,6 +173,7 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		Cluster: first.ID,
 		Members: first.Members,
 		Raise:   machine.Raise{By: r.bump, AtStart: r.raiseAtStart},
+		Source:  r.sourceOfFile(),
 		Offer:   r.ifEmpty,
 		Progress: func(done, total int64) {
 			if bar == nil {

@@ -29,8 +29,18 @@ func samePath(a, b string) bool {
 	return a == b
 }
 
-// isCopy reports whether the restored cluster repeats the revisions of an archive.
-func (r *restoreFlags) isCopy() bool { return r.fromArchive() && *r.archive.Bump == 0 }
+// isCopy reports whether the restored cluster repeats the revisions of its source.
+func (r *restoreFlags) isCopy() bool {
+	return r.copiesFile || r.fromArchive() && *r.archive.Bump == 0
+}
+
+// sourceOfFile keeps a test copy out of the archive of production, whose peer URLs it may have.
+func (r *restoreFlags) sourceOfFile() string {
+	if r.copiesFile {
+		return archive.CopyOfBackup
+	}
+	return ""
+}
 
 // howToStart tells how to start the restored member.
 func (a *app) howToStart(r *restoreFlags, peers []url.URL) string {
@@ -65,7 +75,7 @@ func (r *restoreFlags) outdatedLines() (lines string) {
 		set("listen-peer-urls", strings.Join(listenURLs(urls), ","), true)
 	}
 	location, _ := archive.SplitURL(r.archive.URL)
-	set("archive", "", r.isCopy() && samePath(file["archive"], location))
+	set("archive", "", r.isCopy() && location != "" && samePath(file["archive"], location))
 	return lines
 }
 

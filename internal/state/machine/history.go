@@ -206,6 +206,7 @@ func (m *Machine) ancestors(source string) ([]history.Point, error) {
 		return []history.Point{here}, err
 	}
 	if at := saved.Ancestors[0]; at.Index == here.Index && at.Revision == here.Revision {
+		saved.Ancestors[0].Source = source
 		return saved.Ancestors, nil
 	}
 	// A program that keeps no record has restored the backup before.

@@ -56,3 +56,28 @@ func TestArchiveAsksAfterATestCopyOfABackupHasWrittenToIt(t *testing.T) {
 	require.Error(t, err)
 	require.Contains(t, out, "several timelines")
 }
+
+// Production and its copy often have the same peer URL, because that is the default.
+func TestArchiveKeepsOutATestCopyWithThePeerURLOfProduction(t *testing.T) {
+	t.Parallel()
+	a := newArchive(t, t.TempDir())
+	m := process.StartSingle(t, a.memberFlags()...)
+	saved := mustPut(t, m.Connect(), "k", "real")
+	a.await(saved, 1)
+	backup := t.TempDir() + "/backup.db"
+	run(t, "snapshot", "save", backup, "--endpoints", m.URL())
+	m.Stop()
+
+	require.NoError(t, os.RemoveAll(m.Dir))
+	run(t, append([]string{"restore", backup, "--bump-revision", "0",
+		"--initial-cluster-token", "practice"}, identity(m)...)...)
+	m.Start()
+	last := mustPut(t, m.Connect(), "k", "test")
+	awaitFinding(t, m, "this cluster is a copy of a backup")
+	timelines := a.await(saved, 1)
+	require.Len(t, timelines, 1)
+
+	a.run("archive", "retire", a.URL+"/"+timelines[0].Name) // the copy replaces production
+	a.await(last, 1)
+	require.Contains(t, a.run("archive", "status"), "descends from "+timelines[0].Name)
+}
