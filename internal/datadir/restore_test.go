@@ -140,6 +140,21 @@ func TestRestoreRaisesTheRevision(t *testing.T) {
 	require.ErrorContains(t, err, "cannot be raised")
 }
 
+// If the copy led, it would not raise the revision that the others wait for.
+func TestATestCopyFormsNoClusterWithARealRestore(t *testing.T) {
+	fs, _ := withBackup(t)
+	checksum := func(path string, raise bool) any {
+		r := restoration(newMembers("a", "b")...)
+		r.Raise.AtStart = raise
+		done, err := Dir{FS: fs, Path: path}.Restore(t.Context(), r)
+		require.NoError(t, err)
+		return done.History.Log.Data
+	}
+	raised := checksum("/real", true)
+	require.Equal(t, raised, checksum("/again", true))
+	require.NotEqual(t, raised, checksum("/copy", false))
+}
+
 // altered returns the backup with other values of some keys in it.
 func altered(t *testing.T, s engine.Space, pairs map[string][]byte) []byte {
 	f, err := snapshot.OpenFile(vfs.OS(), etcd34)

@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/metadata"
 
+	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
@@ -154,4 +156,20 @@ func TestShareNotInUse(t *testing.T) {
 	require.Equal(t, "0%", notInUse(0, 0))
 	require.Equal(t, "20%", notInUse(20480, 16384))
 	require.Equal(t, "67%", notInUse(3, 1))
+}
+
+func TestOnlyCairnsHashAwaitsTheCheckOfFiles(t *testing.T) {
+	for name, want := range map[string][]string{"": nil, "cairn": {"true"}} {
+		s, sent := fakekv.Start(t), make(chan []string, 1)
+		s.Hook = func(ctx context.Context, method string, _ any) error {
+			if method == "Maintenance/HashKV" {
+				sent <- metadata.ValueFromIncomingContext(ctx, wire.AwaitFilesKey)
+			}
+			return nil
+		}
+		p, _, errs := program(t, s, "", "endpoint", "hashkv")
+		p.Name = name
+		require.Zero(t, p.Run(), errs.String())
+		require.Equal(t, want, <-sent, name)
+	}
 }
