@@ -18,6 +18,7 @@ Read and write
   cairn ls PREFIX        list one level of keys
   cairn del KEY          delete a key
   cairn watch KEY        show each change
+  cairn render           write keys into files, also through the templates of confd; --watch keeps them current
   cairn browse           look at keys, values and their history on the whole terminal
   cairn lock NAME        hold a lock
   cairn locks            list locks and elections, with their holders and waiters
