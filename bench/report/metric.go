@@ -37,6 +37,7 @@ const (
 	GetP99    Metric = "modest get, p99"
 	Lost      Metric = "leases lost"
 	Elections Metric = "elections"
+	Calls     Metric = "calls"
 
 	CPUPerSecond Metric = "CPU in a second"
 	Private      Metric = "resident without files"
@@ -67,7 +68,7 @@ const (
 )
 
 var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Window, RenewalP99, Slowed,
-	MaxRead, MaxWrite, Failed, PutP50, PutP99, GetP50, GetP99, Lost, Elections,
+	MaxRead, MaxWrite, Failed, PutP50, PutP99, GetP50, GetP99, Lost, Elections, Calls,
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
 	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, ColdBytes, ReadBytes,
@@ -79,7 +80,7 @@ func (m Metric) unit() string {
 		return "1/s"
 	case Rate, DiskWrites, DiskReads:
 		return "bytes/s"
-	case Failed, Lost, Elections:
+	case Failed, Lost, Elections, Calls:
 		return "calls"
 	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored:
 		return "ratio"
