@@ -58,7 +58,7 @@ func (c *Client) From(local net.Addr) *Client {
 	return c
 }
 
-// SignedBy makes a new client sign its requests for the pages of cairn.
+// SignedBy makes a new client sign the requests that may need a proof.
 func (c *Client) SignedBy(signer *signature.Signer) *Client {
 	c.signer = signer
 	return c
@@ -70,7 +70,8 @@ func (c *Client) Close() { c.transports.close() }
 // Open sends a request whose response may be long. The response ends with the context. The caller
 // must close the body.
 func (c *Client) Open(req *http.Request) (*http.Response, error) {
-	if strings.HasPrefix(req.URL.Path, "/cairn/") {
+	path := req.URL.Path
+	if strings.HasPrefix(path, "/cairn/") || strings.HasPrefix(path, pathPromote) {
 		c.signer.Sign(req)
 	}
 	return c.transports.RoundTrip(req)

@@ -130,6 +130,10 @@ func (r *Replica) reportStorage() {
 
 var errMirrorBesideEtcd = errors.New("an etcd is among the members, which does not know the v2 API of a cairn")
 
+// Members guard only the present prefix. At another one, anybody could read the earlier revisions.
+var errMirrorGuarded = errors.New("the history of the mirror has keys that users of v2 guard: " +
+	"turn on authentication of the v3 API before you end or move the mirror")
+
 // setMirror has the keys of the v2 API mirrored in the keyspace as this member is configured, if it
 // is.
 func (r *Replica) setMirror(now time.Duration) {
@@ -139,6 +143,10 @@ func (r *Replica) setMirror(now time.Duration) {
 	}
 	if r.roster().BesideEtcd() {
 		r.mirrored(errMirrorBesideEtcd)
+		return
+	}
+	if r.view.Mirror != "" && !r.view.Auth.Enabled && r.view.Tree.GuardsKeys() {
+		r.mirrored(errMirrorGuarded)
 		return
 	}
 	r.mirroring = true

@@ -177,6 +177,6 @@ func (s *Server) peerHandler() http.Handler {
 	mux.Handle(peer.PathJoin, s.life.JoinPage(proof.mayJoin))
 	mux.Handle(peer.PathRecover, s.life.RecoverPage())
 	mux.HandleFunc(inspect.PeerPath, s.inspect.ServePeer)
-	pages := access.ForProvenMembers(mux, proof.check)
+	pages := s.rpc.Access().ForProvenMembers(mux, proof.check)
 	return access.PeerPages(s.audit, s.keys.Guard(pages, access.PeerPageForAnyone))
 }

@@ -27,6 +27,8 @@ const (
 	ProvenMember    = methods.ProvenMember
 	Certified       = methods.Certified
 
+	MemberOrAdministrator = methods.MemberOrAdministrator
+
 	Unlimited  = methods.Unlimited
 	Reads      = methods.Reads
 	Writes     = methods.Writes
@@ -216,7 +218,7 @@ var peerPages = map[string]peerPage{
 	"/raft/piece":        {Member, audit.None},
 	"/raft/probing":      {Anyone, audit.None},
 	"/members":           {Anyone, audit.None},
-	"/members/promote/":  {Member, audit.Admin},
+	"/members/promote/":  {MemberOrAdministrator, audit.Admin},
 	"/members/hashkv":    {Member, audit.None},
 	"/version":           {Anyone, audit.None},
 	"/leases":            {Member, audit.None},

@@ -27,7 +27,8 @@ func TestEveryRowIsComplete(t *testing.T) {
 		}
 	}
 	for path, page := range peerPages {
-		require.Contains(t, []Permission{Anyone, Member, ProvenMember}, page.Permission, path)
+		require.Contains(t, []Permission{Anyone, Member, ProvenMember, MemberOrAdministrator},
+			page.Permission, path)
 	}
 }
 

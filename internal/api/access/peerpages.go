@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/metadata"
+
 	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 )
@@ -37,10 +39,10 @@ func PeerPages(log *audit.Log, next http.Handler) http.Handler {
 	})
 }
 
-// ForProvenMembers refuses a request for a page with the permission ProvenMember if prove fails.
-func ForProvenMembers(next http.Handler, prove func(*http.Request) error) http.Handler {
+// ForProvenMembers refuses a request whose page needs the proof of a member, if prove fails.
+func (g *GRPC) ForProvenMembers(next http.Handler, prove func(*http.Request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if page, _, _ := row(peerPages, r.URL.Path); page.Permission == ProvenMember {
+		if g.needsProof(r) {
 			if err := prove(r); err != nil {
 				// After 404, a member would take this one for an etcd.
 				http.Error(w, "only for members: "+err.Error(), http.StatusUnauthorized)
@@ -49,6 +51,15 @@ func ForProvenMembers(next http.Handler, prove func(*http.Request) error) http.H
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+func (g *GRPC) needsProof(r *http.Request) bool {
+	page, _, _ := row(peerPages, r.URL.Path)
+	if page.Permission != MemberOrAdministrator {
+		return page.Permission == ProvenMember
+	}
+	md := metadata.Pairs("token", r.Header.Get("Authorization"))
+	return g.Check(metadata.NewIncomingContext(r.Context(), md), Administrator) != nil
 }
 
 // PeerRoutes lists the paths of the peer port, in any order.

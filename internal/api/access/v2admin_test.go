@@ -95,7 +95,7 @@ func TestTheMirrorClosesWhenGuestsMayNotReadAll(t *testing.T) {
 	watch, ended := u.watch(t.Context())
 	require.NoError(t, watch.Check())
 
-	users.Roles[V2Guest] = V2Role{Permissions: V2Permissions{V2Patterns{Read: []string{"/pub/*"}}}}
+	users.guardsKeys = true
 	require.Equal(t, errMirrorGuarded, watch.Check())
 	require.True(t, ended.Load())
 	require.Equal(t, errMirrorGuarded, watch.Close())

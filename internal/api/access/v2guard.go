@@ -1,7 +1,6 @@
 package access
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"google.golang.org/grpc/codes"
@@ -36,18 +35,10 @@ func (g *GRPC) HasUsers() bool {
 	return v.Auth.Enabled || g.v2.users.of(v.Tree).Enabled
 }
 
-// openToGuests reports whether a caller without a user may read each key of the v2 API.
-func (s *V2Users) openToGuests() bool {
-	guest := s.Roles[V2Guest]
-	return !s.Enabled || slices.ContainsFunc(guest.Permissions.KV.Read, func(p string) bool {
-		return p == "/*" || p == "*"
-	})
-}
-
 // KeyRules returns the table that says who may use which key. That is the table of the view, unless
 // the mirror is closed. The result stays the same pointer until the rules change.
 func (g *GRPC) KeyRules(v *machine.View) *auth.View {
-	if v.Auth.Enabled || v.Mirror == "" || g.v2.users.of(v.Tree).openToGuests() {
+	if v.Auth.Enabled || v.Mirror == "" || !g.v2.users.of(v.Tree).guardsKeys {
 		return v.Auth
 	}
 	for {

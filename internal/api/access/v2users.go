@@ -65,7 +65,8 @@ type V2Users struct {
 	// Stored has the text of each record, by its path.
 	Stored map[string]string
 
-	index uint64 // of the last change
+	guardsKeys bool   // see v2tree.View.GuardsKeys
+	index      uint64 // of the last change
 }
 
 // Paths of the records of users and roles in the v2 tree.
@@ -100,7 +101,7 @@ func readV2Users(v *v2tree.View) *V2Users {
 		index:  v.RecordsIndex,
 	}
 	on, begun := v.Record(V2EnabledRecord)
-	s.Begun, s.Enabled = begun, on == "true"
+	s.Begun, s.Enabled, s.guardsKeys = begun, on == "true", v.GuardsKeys()
 	for path, text := range v.Records(V2UserRecords + "/") {
 		var u V2User
 		if json.Unmarshal([]byte(text), &u) == nil && path == V2UserRecords+"/"+u.User {

@@ -29,6 +29,9 @@ const (
 	// ProvenMember is like Member, but demands a proof in each cluster: the secret, the certificate
 	// of a member, or a signature.
 	ProvenMember
+	// MemberOrAdministrator is Member while no API has users. Then it is ProvenMember, but also
+	// accepts the token of an administrator, which an etcd passes on from its client.
+	MemberOrAdministrator
 	// Certified accepts a page of this member in a browser whose certificate names a user of the
 	// v3 API. It accepts nobody while authentication is off.
 	Certified

@@ -69,7 +69,7 @@ func markersIn(response []byte, markers []string) (found []string) {
 // users says which APIs have authentication on.
 type users struct{ v3, v2 bool }
 
-// cluster has two members without TLS and without a secret, the markers, and all kinds of proxies.
+// cluster has two voters and a learner without TLS or a secret, the markers, and all proxies.
 type cluster struct {
 	*process.Group
 	users
@@ -77,9 +77,9 @@ type cluster struct {
 	root   *clientv3.Client
 	ports  map[string]string // the address of each listener for clients, by its name
 
-	id, follower, applied uint64
-	lease                 int64  // of a key with a marker
-	nowhere               string // a URL at which nothing listens
+	id, follower, learner, applied uint64
+	lease                          int64  // of a key with a marker
+	nowhere                        string // a URL at which nothing listens
 }
 
 func newCluster(t *testing.T, with users) *cluster {
@@ -97,9 +97,26 @@ func newCluster(t *testing.T, with users) *cluster {
 	c.Start()
 	c.leader = c.Leader()
 	c.ports = map[string]string{"client port": c.leader.Client, "metrics port": metrics[c.leader]}
+	c.addLearner(t)
 	c.plant(t)
 	c.startProxies(t)
 	return c
+}
+
+// addLearner starts a member that is ready for its promotion.
+func (c *cluster) addLearner(t *testing.T) {
+	m := process.NewMember(t, "learner", "--election-timeout", "5000")
+	testtime.UntilNoError(t, "a cluster that takes a member", func() error {
+		added, err := c.leader.Connect().MemberAddAsLearner(t.Context(), []string{m.PeerURL()})
+		if err == nil {
+			c.learner = added.Member.ID
+		}
+		return err
+	})
+	m.Launch("--initial-cluster", c.Initial(m), "--initial-cluster-state", "existing")
+	testtime.Until(t, "the learner", func() bool {
+		return strings.Contains(m.Printed(), "ready to serve")
+	})
 }
 
 func (c *cluster) startProxies(t *testing.T) {
@@ -183,7 +200,7 @@ func (c *cluster) plant(t *testing.T) {
 	status := must(c.root.Status(ctx, c.leader.URL()))
 	c.id, c.applied = status.Header.ClusterId, status.RaftAppliedIndex
 	for _, m := range must(c.root.MemberList(ctx)).Members {
-		if m.ID != status.Leader {
+		if m.ID != status.Leader && !m.IsLearner {
 			c.follower = m.ID
 		}
 	}

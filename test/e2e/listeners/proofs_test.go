@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
@@ -163,4 +164,54 @@ func TestNoForwardedCallRunsAsTheProxy(t *testing.T) {
 		c.judge(t, row.name, row.rule, call(t, proxy, row, ""), c.protected())
 	}
 	require.EqualValues(t, 1, must(root.Get(ctx, v3Key)).Count)
+}
+
+func TestWhoMayPromoteAtThePeerPort(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, users{v3: true})
+	token := must(c.root.Authenticate(t.Context(), "root", password)).Token
+	asEtcd := send(t, post, c.leader.PeerURL()+"/members/promote/7", "",
+		http.Header{"Authorization": {token}})
+	require.Contains(t, string(asEtcd.body), "ID not found")
+
+	follower := c.Others(c.leader)[0].Connect(func(cfg *clientv3.Config) {
+		cfg.Username, cfg.Password = "root", password
+	})
+	testtime.UntilNoError(t, "the promotion", func() error {
+		_, err := follower.MemberPromote(t.Context(), c.learner)
+		return err
+	})
+}
+
+func TestAGuardedMirrorEndsOnlyBehindUsersOfV3(t *testing.T) {
+	t.Parallel()
+	m := process.StartSingle(t, "--bcrypt-cost", "4", "--v2-mirror-prefix", mirror)
+	root := http.Header{"Authorization": {basic("root", password)}}
+	for _, q := range [][2]string{
+		{"auth/users/root", `{"user":"root","password":"` + password + `"}`}, {"auth/enable", ""},
+		{"auth/roles/guest", `{"role":"guest","revoke":{"kv":{"read":["/*"]}}}`},
+		{"auth/roles/guest", `{"role":"guest","grant":{"kv":{"read":["/public/*"]}}}`},
+		{"keys/key?value=" + v2Value, ""},
+	} {
+		require.True(t, send(t, http.MethodPut, m.URL()+"/v2/"+q[0], q[1], root).accepted)
+	}
+	testtime.Until(t, "the mirror", func() bool {
+		return strings.Contains(m.Printed(), "are mirrored")
+	})
+	m.Stop()
+	m.Start("--v2-mirror-prefix=")
+	testtime.Until(t, "the refusal", func() bool {
+		return strings.Contains(m.Printed(), "before you end or move the mirror")
+	})
+	ctx := testtime.Context(t)
+	_, err := m.Connect().Get(ctx, mirror+"/key", clientv3.WithRev(2))
+	require.ErrorContains(t, err, "reaches the mirror")
+
+	c := m.Connect(func(cfg *clientv3.Config) { cfg.Username, cfg.Password = "root", password })
+	must(c.UserAdd(ctx, "root", password))
+	must(c.UserGrantRole(ctx, "root", "root"))
+	must(c.AuthEnable(ctx))
+	testtime.Until(t, "the end of the mirror", func() bool {
+		return must(c.Get(ctx, mirror+"/key")).Count == 0
+	})
 }

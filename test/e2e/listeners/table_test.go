@@ -135,7 +135,7 @@ func (c *cluster) methods() []method {
 		{members + "MemberUpdate", "/v3/cluster/member/update", refuses,
 			message(&pb.MemberUpdateRequest{ID: c.follower, PeerURLs: []string{c.nowhere}}), false},
 		{members + "MemberPromote", "/v3/cluster/member/promote", refuses,
-			message(&pb.MemberPromoteRequest{ID: c.follower}), false},
+			message(&pb.MemberPromoteRequest{ID: c.learner}), false},
 		{members + "MemberRemove", "/v3/cluster/member/remove", refuses,
 			message(&pb.MemberRemoveRequest{ID: c.follower}), false},
 
@@ -326,7 +326,6 @@ func (c *cluster) peerPages() []page {
 		{"/raft/snapshot", post, "", etcdPeer, ""},
 		{"/raft/probing", get, "", etcdPeer, ""},
 		{"/members", get, "", etcdPeer, ""},
-		{"/members/promote/", post, "7", etcdPeer, ""},
 		{"/members/hashkv", get, "", etcdPeer, "{}"},
 		{"/version", get, "", etcdPeer, ""},
 		{"/downgrade/enabled", get, "", etcdPeer, ""},
@@ -344,6 +343,7 @@ func (c *cluster) peerPages() []page {
 		{"/cairn/join/1", post, "", noData, join}, // the response has the refusal
 		{"/cairn/signers/1", get, "", noData, ""},
 
+		{"/members/promote/", post, strconv.FormatUint(c.learner, 10), refuses, ""},
 		{"/cairn/image", get, "", refuses, ""},
 		{"/cairn/digest", get, "?index=" + strconv.FormatUint(c.applied, 10), refuses, ""},
 		{"/cairn/recover/1", get, "", refuses, ""},
