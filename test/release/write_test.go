@@ -129,10 +129,10 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 func writeLate(t *testing.T, m *process.Member) answers {
 	c := connect(t, m.URL())
 	c.v2("root", http.MethodPut, "auth/users/root", `{"user":"root","password":"root"}`)
-	c.v2("root", http.MethodPut, "auth/enable", "")
 	must(c.UserAdd(c.ctx, "root", "root"))(t)
 	must(c.UserGrantRole(c.ctx, "root", "root"))(t)
 	must(c.AuthEnable(c.ctx))(t)
+	c.v2("root", http.MethodPut, "auth/enable", "")
 	c = connect(t, m.URL())
 	c.write("late")
 	return c.askWithLogins()

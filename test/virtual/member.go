@@ -144,6 +144,7 @@ func (m *Member) recover(on *Member, consent lifecycle.Consent) (output string, 
 	if on != nil {
 		host = on.process.host
 	}
+	cfg.DataDir = m.dir
 	cfg.SetEnv(config.Env{Dial: host.Dial, FS: m.disk})
 	var out strings.Builder
 	err = server.Recover(context.Background(), &cfg, consent, &out)

@@ -103,12 +103,13 @@ func TestJSONOnATerminal(t *testing.T) {
 			require.NoError(t, json.Unmarshal(lines.Bytes(), &line), lines.Text())
 			require.Regexp(t, `^[^/]+/\w+\.go:\d+$`, line.Caller)
 			if !seen && strings.Contains(lines.Text(), last) {
-				if seen = true; others == "" {
+				seen = true
+				if revoked == "" {
 					require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 				}
 			}
 		}
-		require.Equal(t, others != "", cmd.Wait() != nil)
+		require.Equal(t, revoked != "", cmd.Wait() != nil)
 		require.True(t, seen, last)
 	}
 }
