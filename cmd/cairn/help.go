@@ -19,6 +19,7 @@ Read and write
   cairn del KEY          delete a key
   cairn watch KEY        show each change
   cairn render           write keys into files, also through the templates of confd; --watch keeps them current
+  cairn run              start a program with the keys of a prefix as its variables
   cairn browse           look at keys, values and their history on the whole terminal
   cairn lock NAME        hold a lock
   cairn locks            list locks and elections, with their holders and waiters

@@ -224,15 +224,15 @@ func TestAPlainRequestHasThePermissionsOfItsSender(t *testing.T) {
 		own, other := "/kv/"+s.addUser("ann"), "/kv/"+s.addUser("bob")
 		login, err := s.k.Authenticate(s.ctx, "ann", "pw")
 		require.NoError(t, err)
-		for _, wrong := range []string{"", basic("ann:guess"), basic("nobody:"), "a.1", "password"} {
+		for _, wrong := range []string{"", basic("ann:guess"), basic("x:"), "a.1", "password"} {
 			r := s.plainIs(401, "GET "+own, "", header, wrong)
 			assert.Contains(t, r.header.Get("WWW-Authenticate"), "Basic")
 		}
 		for _, ann := range []string{basic("ann:pw"), login.Token, "Bearer " + login.Token} {
 			s.plainIs(204, "PUT "+own+"?ttl=1h", "new", header, ann)
 			s.plainIs(200, "GET /kv/ann/?list", "", header, ann)
-			for _, request := range []string{"GET " + other, "GET " + other + "?wait", "GET /kv/?list",
-				"PUT " + other, "DELETE " + other} {
+			for _, request := range []string{"GET " + other, "GET " + other + "?wait",
+				"GET /kv/?list", "PUT " + other, "DELETE " + other} {
 				s.plainIs(403, request, "", header, ann)
 			}
 		}

@@ -80,7 +80,7 @@ func isTooLarge(err error) bool {
 	return s.Code() == codes.ResourceExhausted && strings.Contains(s.Message(), "larger than max")
 }
 
-// awaitListChange waits for a change after the list that the client has. If none comes, it responds.
+// awaitListChange waits for a change after the client's list. If none comes, it responds.
 func (x *exchange) awaitListChange(q *pb.RangeRequest) (respond bool, _ error) {
 	probe := &pb.RangeRequest{Key: q.Key, RangeEnd: q.RangeEnd, CountOnly: true}
 	now := &pb.RangeResponse{}
@@ -121,7 +121,8 @@ func (x *exchange) respondWithPage(r *pb.RangeResponse) {
 	}
 	if r.More {
 		next := url.Values{"list": {"true"}, "after": {string(r.Kvs[len(r.Kvs)-1].Key)},
-			"revision": {strconv.FormatInt(revision, 10)}, "limit": {strconv.FormatInt(x.limit, 10)}}
+			"revision": {strconv.FormatInt(revision, 10)},
+			"limit":    {strconv.FormatInt(x.limit, 10)}}
 		// With escaped slashes, no client and no proxy cleans the path.
 		page.Next = access.PlainPath + url.PathEscape(x.key) + "?" + next.Encode()
 	}

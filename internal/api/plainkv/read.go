@@ -26,8 +26,8 @@ func (x *exchange) serveKey() error {
 	key := []byte(x.key)
 	if x.wait > 0 {
 		now := &pb.RangeResponse{}
-		err := x.call(pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: key, KeysOnly: true}, now, 0,
-			nil)
+		probe := &pb.RangeRequest{Key: key, KeysOnly: true}
+		err := x.call(pb.KV_Range_FullMethodName, probe, now, 0, nil)
 		// A client that has missed a change gets it at once.
 		if err == nil && (!x.ifNoMatch.given() || x.ifNoMatch.matches(modRevision(now))) {
 			_, err = x.awaitChange(key, nil, now.Header.Revision)

@@ -56,7 +56,7 @@ func parseRequest(r *http.Request) (_ *request, err error) {
 	q := &request{key: strings.TrimPrefix(r.URL.Path, access.PlainPath), list: query.Has("list"),
 		limit: defaultPage}
 
-	// A parameter that is ignored, such as cas of Consul, would turn a guarded write into a blind one.
+	// To ignore a parameter such as cas of Consul would make a guarded write unconditional.
 	known := parametersOf(r.Method, q.list)
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		switch {

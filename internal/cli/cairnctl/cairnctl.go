@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/kubecmd"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/cli/render"
+	"github.com/cairn-kv/cairn/internal/cli/runcmd"
 	"github.com/cairn-kv/cairn/internal/cli/screens"
 	"github.com/cairn-kv/cairn/internal/cli/undo"
 )
@@ -36,7 +37,7 @@ func AddCommands(s *etcdctl.Session) {
 		s.Add("", undo.Command(shared), past.HistoryCommand(shared), kubecmd.Command(shared))
 		s.Add("", dump.Command(shared), dump.LoadCommand(shared))
 		s.Add("", lockListing.command(a), serviceListing.command(a), a.listCommand())
-		s.Add("", render.Command(shared))
+		s.Add("", render.Command(shared), runcmd.Command(shared))
 	}
 }
 

@@ -1,0 +1,10 @@
+//go:build e2e && unix
+
+package docs
+
+import "testing"
+
+func TestCommandsOfRun(t *testing.T) {
+	t.Parallel()
+	runPage(t, "guide/run.md", emptyServer, "")
+}
