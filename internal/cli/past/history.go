@@ -36,7 +36,8 @@ type Revision struct {
 	Values []*client.KeyValue `json:"kvs,omitempty"`
 	// Object is set if the only key is an object of Kubernetes.
 	Object   *storedObject `json:"object,omitempty"`
-	previous [][]byte      // for each of Values that is an object
+	previous [][]byte      // for each of Values that is printed as a diff
+	diffed   int           // bytes of previous
 	deletion deletion
 	latest   time.Time // of the printed revisions up to this one
 }
@@ -172,7 +173,8 @@ It does not list keys of the v2 API.`,
 		"begin after rev:N, a time in UTC, or 2h (ago). The default is 1h with an archive, else all")
 	f.IntVar(&h.limit, "limit", 100, "print only so many of the newest revisions; 0 prints all")
 	f.BoolVar(&h.deletesOnly, "deleted", false, "print only deletions")
-	f.BoolVar(&h.values, "values", false, "also print the values; -w json has their exact bytes")
+	f.BoolVar(&h.values, "values", false,
+		"also print the values, or a diff if they have several lines; -w json has their exact bytes")
 	f.BoolVar(&h.noNoise, "no-noise", false, "leave out the Leases and Events of Kubernetes")
 	h.AddFlags(f)
 	h.archive.Add(f)
@@ -186,7 +188,7 @@ func (h *history) add(c Change) error {
 	if key := string(kv.Key); !h.has(key) || h.noNoise && h.Root().Parse(key).IsNoise() {
 		return nil
 	}
-	verdict := h.addToRuns(c)
+	verdict, previous := h.addToRuns(c), c.Previous
 	if verdict.Root == "" && !h.kubernetes {
 		c.Previous = nil
 	}
@@ -226,13 +228,27 @@ func (h *history) add(c Change) error {
 	}
 	r.Put.add(kv)
 	if h.values {
-		r.Values = append(r.Values, kv)
-		if verdict.Root == "" {
-			c.Previous = nil
-		}
-		r.previous = append(r.previous, c.Previous.GetValue())
+		r.addValue(kv, previous, verdict.Root != "")
 	}
 	return nil
+}
+
+// maxDiffed bounds the earlier values that a revision keeps: small values may replace large ones.
+const maxDiffed = 4 << 20
+
+// addValue keeps a value for --values, and the previous one, which may be nil, if a diff needs it.
+func (r *Revision) addValue(kv, previous *client.KeyValue, isObject bool) {
+	before := previous.GetValue()
+	isKnown := previous != nil || kv.Version == 1
+	switch {
+	case isObject:
+	case isKnown && layout.HaveLines(before, kv.Value) && r.diffed+len(before) <= maxDiffed:
+		before = append([]byte{}, before...) // nil stands for "no diff"
+		r.diffed += len(before)
+	default:
+		before = nil
+	}
+	r.Values, r.previous = append(r.Values, kv), append(r.previous, before)
 }
 
 // flush prints the revisions that wait.

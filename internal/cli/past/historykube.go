@@ -8,6 +8,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
@@ -102,16 +103,22 @@ func IsObject(key string, value []byte) bool {
 	return intent.RootOf(key, value) != "" || kube.IsStored(value) && !json.Valid(value)
 }
 
-// printValue prints a version of a key. Of an object, it prints how that differs from the previous
-// version, which may be nil.
+// printValue prints a version of a key. Of an object, and of any value with a previous version, it
+// prints how they differ.
 func printValue(t *command.Text, kv *client.KeyValue, previous []byte) {
 	key := words.Shown(string(kv.Key))
-	if !IsObject(string(kv.Key), kv.Value) {
+	var lines []string
+	switch {
+	case IsObject(string(kv.Key), kv.Value):
+		lines = manifest.Diff(previous, kv.Value)
+	case previous != nil && layout.HaveLines(previous, kv.Value):
+		lines = layout.Diff(previous, kv.Value)
+	default:
 		t.Line("    %s = %s", key, words.Shown(string(kv.Value)))
 		return
 	}
 	t.Line("    %s:", key)
-	for _, line := range manifest.Diff(previous, kv.Value) {
+	for _, line := range lines {
 		t.Line("    %s", line)
 	}
 }

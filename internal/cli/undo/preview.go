@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
@@ -140,11 +141,18 @@ func (u *undo) warnOfWhole() {
 	}
 }
 
-// showValues prints a diff of an object of Kubernetes, and both values of any other key.
+// showValues prints a diff of an object of Kubernetes or of a value with several lines, and both
+// values of any other key.
 func (u *undo) showValues(s planner.Step) {
 	now, old := s.Now.GetValue(), s.Old.GetValue()
 	if past.IsObject(s.Key, now) || past.IsObject(s.Key, old) {
 		for _, line := range manifest.Diff(now, old) {
+			u.Say("    %s", line)
+		}
+		return
+	}
+	if layout.HaveLines(now, old) {
+		for _, line := range layout.Diff(now, old) {
 			u.Say("    %s", line)
 		}
 		return

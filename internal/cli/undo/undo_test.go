@@ -84,7 +84,11 @@ func TestHistoryFindsTheRevision(t *testing.T) {
 	hint += fmt.Sprintf("To undo the last deletion: cairn undo a/ --revisions 4 --command-timeout %v "+
 		"--dial-timeout %[1]v --endpoints %s\n", testtime.Patience, m.Endpoints()[0])
 	require.Equal(t, head+`2  -           put a/1, 3 B
-    a/1 = x\n\x1b
+    a/1:
+    @@ -0,0 +1,2 @@
+    +x
+    +\x1b
+    \ No newline at end of file
 3  -           put 2 keys: a/2 ... a/3, 5 B
     a/3 = 12
     a/2 = 345
