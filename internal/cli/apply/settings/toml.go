@@ -1,0 +1,112 @@
+package settings
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/pelletier/go-toml/v2"
+	"github.com/pelletier/go-toml/v2/unstable"
+)
+
+func checkTOML(text []byte) error {
+	err := toml.Unmarshal(text, new(map[string]any))
+	if e, ok := errors.AsType[*toml.DecodeError](err); ok {
+		line, _ := e.Position()
+		problem, _, _ := strings.Cut(e.Error(), ": strconv.") // the rest has the value
+		return &syntaxError{line, strings.TrimPrefix(problem, "toml: ")}
+	}
+	return err
+}
+
+// expandTOML reads the nodes of the parser, because decoding would turn 1.10 into 1.1.
+func expandTOML(text []byte, each func(Setting) error) error {
+	if err := checkTOML(text); err != nil {
+		return err
+	}
+	w := &tomlWalk{lines: lineCounter{text: text}, tables: map[string]int{}, each: each}
+	var parser unstable.Parser
+	var table level
+	for parser.Reset(text); parser.NextExpression(); {
+		var err error
+		switch n := parser.Expression(); n.Kind {
+		case unstable.Table, unstable.ArrayTable:
+			table, err = w.header(n)
+		case unstable.KeyValue:
+			err = w.pair(table, n)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return parser.Error()
+}
+
+type tomlWalk struct {
+	lines  lineCounter
+	line   int            // of the last name
+	tables map[string]int // how many tables each [[list]] has so far, by its quoted names
+	each   func(Setting) error
+}
+
+func (w *tomlWalk) below(of level, name *unstable.Node) (level, error) {
+	w.line = w.lines.lineAt(int(name.Raw.Offset))
+	return of.below(string(name.Data), w.line)
+}
+
+// header returns the place of a table. The name of a list in it stands for the list's last table.
+func (w *tomlWalk) header(n *unstable.Node) (at level, err error) {
+	quoted := ""
+	for parts := n.Key(); parts.Next(); {
+		if at, err = w.below(at, parts.Node()); err != nil {
+			return at, err
+		}
+		quoted += strconv.Quote(string(parts.Node().Data))
+		if n.Kind == unstable.ArrayTable && parts.IsLast() {
+			w.tables[quoted]++
+		}
+		if count := w.tables[quoted]; count > 0 {
+			index := strconv.Itoa(count - 1)
+			if at, err = at.below(index, w.line); err != nil {
+				return at, err
+			}
+			quoted += index
+		}
+	}
+	return at, nil
+}
+
+func (w *tomlWalk) pair(at level, n *unstable.Node) (err error) {
+	for parts := n.Key(); parts.Next(); {
+		if at, err = w.below(at, parts.Node()); err != nil {
+			return err
+		}
+	}
+	return w.value(at, n.Value())
+}
+
+func (w *tomlWalk) value(at level, n *unstable.Node) error {
+	if n.Kind != unstable.InlineTable && n.Kind != unstable.Array {
+		return at.yield(string(n.Data), w.line, w.each)
+	}
+	for i, children := 0, n.Children(); children.Next(); i++ {
+		var err error
+		if n.Kind == unstable.InlineTable {
+			err = w.pair(at, children.Node())
+		} else {
+			err = w.item(at, i, children.Node())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *tomlWalk) item(list level, index int, n *unstable.Node) error {
+	at, err := list.below(strconv.Itoa(index), w.line)
+	if err != nil {
+		return err
+	}
+	return w.value(at, n)
+}

@@ -1,0 +1,85 @@
+package apply
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// folderOf writes files. A content that begins with "-> " makes a link.
+func folderOf(t *testing.T, files map[string]string) string {
+	dir := t.TempDir()
+	for name, content := range files {
+		file := filepath.Join(dir, name)
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
+		target, isLink := strings.CutPrefix(content, "-> ")
+		switch {
+		case isLink && runtime.GOOS == "windows":
+			t.Skip("a link needs a privilege")
+		case isLink:
+			require.NoError(t, os.Symlink(target, file))
+		default:
+			require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+		}
+	}
+	return dir
+}
+
+func keysOf(t *testing.T, path string, expand bool) map[string]string {
+	files, err := readSource(t.Context(), path, "app/", expand)
+	require.NoError(t, err)
+	keys := map[string]string{}
+	for _, e := range files {
+		keys[e.key] = e.value
+	}
+	return keys
+}
+
+func TestKeysOfFilesAndOfSettings(t *testing.T) {
+	const yaml = "\ufeffhost: a\r\n"
+	dir := folderOf(t, map[string]string{"prod/db.yaml": yaml, ".env": "A=1", "说明.txt": "\xff",
+		".git/config": "token", "prod/.git": "gitdir: x", ".cairn-render-12": "record"})
+	require.Equal(t, map[string]string{"app/prod/db.yaml": yaml, "app/.env": "A=1",
+		"app/说明.txt": "\xff"}, keysOf(t, dir, false))
+	require.Equal(t, map[string]string{"app/prod/db/host": "a", "app/A": "1",
+		"app/说明.txt": "\xff"}, keysOf(t, dir, true))
+	file := filepath.Join(dir, "prod", "db.yaml")
+	require.Equal(t, map[string]string{"app/db.yaml": yaml}, keysOf(t, file, false))
+	require.Equal(t, map[string]string{"app/host": "a"}, keysOf(t, file, true))
+	_, err := readSource(t.Context(), filepath.Join(dir, "说明.txt"), "app/", true)
+	require.ErrorContains(t, err, "--expand knows the endings")
+}
+
+func TestLinksInsideOfTheFolderAreFollowed(t *testing.T) {
+	dir := folderOf(t, map[string]string{"c/all/a": "1", "c/b": "-> all/a", "c/prod": "-> all",
+		"link": "-> c"})
+	t.Chdir(dir)
+	require.Equal(t, map[string]string{"app/all/a": "1", "app/b": "1", "app/prod/a": "1"},
+		keysOf(t, "link", false))
+}
+
+func TestBadFoldersAreRefused(t *testing.T) {
+	for want, files := range map[string]map[string]string{
+		"a: the link leads out of the folder":    {"c/a": "-> ../secret", "secret": "1"},
+		"b: the link leads out of the folder":    {"c/b": "-> .."},
+		"a: the link leads to no file":           {"c/a": "-> gone"},
+		"a: the link leads to a file of git":     {"c/a": "-> .git/config", "c/.git/config": "1"},
+		"up: the link leads in a circle":         {"c/d/up": "-> .."},
+		"b.json, line 2: this is not valid JSON": {"c/a": "1", "c/b.json": "{\n,}"},
+		`give the same key, "app/db/host"`:       {"c/db.yaml": "host: a", "c/db/host": "b"},
+		"a.json, line 1 and .*a.yaml, line 2":    {"c/a.json": `{"b":1}`, "c/a.yaml": "\nb: 1"},
+		"a.yaml, line 1 and .*a.yaml, line 2":    {"c/a.yaml": "b/c: 1\nb: {c: 2}"},
+		".env, line 1 and .*.env, line 2":        {"c/.env": "A=1\nA=2"},
+		"properties, line 1 and .*, line 2":      {"c/a.properties": "a=1\na=2"},
+		"a.yaml, line 2: the source has more than 64 MB": {"c/a.yaml": "a: &a " +
+			strings.Repeat("x", 100_000) + "\nb: [" + strings.Repeat("*a,", 1000) + "]"},
+	} {
+		_, err := readSource(t.Context(), filepath.Join(folderOf(t, files), "c"), "app/", true)
+		require.Error(t, err, want)
+		require.Regexp(t, want, err.Error())
+	}
+}
