@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -77,6 +78,7 @@ func TestCommandsOfGuides(t *testing.T) {
 		"guide/concepts.md", "zh/guide/ctl2.md"}
 	recipes, err := filepath.Glob("cookbook/[a-z]*.md") // the Chinese ones have the same commands
 	require.NoError(t, err)
+	recipes = slices.DeleteFunc(recipes, func(page string) bool { return page == fromGitPage })
 	require.Len(t, recipes, 10)
 	for _, page := range append(guides, recipes...) {
 		t.Run(page, func(t *testing.T) {
@@ -129,6 +131,9 @@ func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 	pairs := []string{"localhost:2379", atLocalhost(client), "localhost:2380", atLocalhost(peer)}
 	for _, second := range []string{"localhost:12379", "localhost:12380"} {
 		pairs = append(pairs, second, atLocalhost(ports.Free(t)))
+	}
+	for _, nginx := range []string{"8081", "8082", "8088"} {
+		pairs = append(pairs, "127.0.0.1:"+nginx, ports.Free(t))
 	}
 	pairs = append(pairs, "go run ./cmd/cairn", `"$CAIRN_BIN"`) // the test has built the program
 	here := strings.NewReplacer(pairs...).Replace

@@ -42,7 +42,7 @@ var arguments = map[string]string{
 	"limit set": "--prefix p --max-keys 1", "limit remove": "--prefix p",
 	"check": "--against SERVER", "undo": "k --at rev:1 --yes", "history": "k",
 	"dump": "k", "kube get": "cm/a", "kube history": "cm/a", "kube undo": "cm/a --yes",
-	"load": "DIR/dump", "render": "k DIR", "completion": "bash",
+	"load": "DIR/dump", "apply": "DIR k --yes", "render": "k DIR", "completion": "bash",
 }
 
 // clientCommands returns the paths of all commands that can ask a cluster.

@@ -18,6 +18,7 @@ Read and write
   cairn ls PREFIX        list one level of keys
   cairn del KEY          delete a key
   cairn watch KEY        show each change
+  cairn apply            bring a file or a folder into a prefix, in one revision, after a preview
   cairn render           write keys into files, also through the templates of confd; --watch keeps them current
   cairn run              start a program with the keys of a prefix as its variables
   cairn browse           look at keys, values and their history on the whole terminal

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/apply"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/dump"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
@@ -37,7 +38,7 @@ func AddCommands(s *etcdctl.Session) {
 		s.Add("", undo.Command(shared), past.HistoryCommand(shared), kubecmd.Command(shared))
 		s.Add("", dump.Command(shared), dump.LoadCommand(shared))
 		s.Add("", lockListing.command(a), serviceListing.command(a), a.listCommand())
-		s.Add("", render.Command(shared), runcmd.Command(shared))
+		s.Add("", apply.Command(shared), render.Command(shared), runcmd.Command(shared))
 	}
 }
 
