@@ -70,9 +70,8 @@ func (work renderWork) with(keys int, template bool) archiveWork {
 			return nil, err
 		}
 		var command launcher.Server
-		err = command.Exec(append([]string{a.program.Path, "render", "--watch", "--endpoints", s.Addr},
-			args...)...)
-		if err != nil {
+		line := []string{a.program.Path, "render", "--watch", "--endpoints", s.Addr}
+		if err := command.Exec(append(line, args...)...); err != nil {
 			return nil, err
 		}
 		defer command.Kill()

@@ -127,7 +127,8 @@ func followUpstreams(t *testing.T, server, cairn process.Program) {
 
 // fetch makes a request on a connection of its own.
 func fetch(addr string) (string, error) {
-	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testtime.Patience}
+	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true},
+		Timeout: testtime.Patience}
 	resp, err := c.Get("http://" + addr)
 	if err != nil {
 		return "", err

@@ -125,7 +125,8 @@ func checkPath(path string) error {
 			return errors.New("its path leads into .git")
 		case strings.HasPrefix(lower, OwnFiles):
 			return errors.New("render keeps such names for its own files")
-		case strings.ContainsAny(name, "\x00"+string(filepath.Separator)) || !filepath.IsLocal(name):
+		case strings.ContainsAny(name, "\x00"+string(filepath.Separator)) ||
+			!filepath.IsLocal(name):
 			return errors.New("this system does not allow its name")
 		}
 	}

@@ -53,7 +53,8 @@ func (w *folderWrite) deleteAllBut(files []file) {
 			delete(gone, f.path)
 		}
 	}
-	for _, path := range slices.Backward(slices.Sorted(maps.Keys(gone))) { // a folder after its files
+	// In this order, a folder comes after its files.
+	for _, path := range slices.Backward(slices.Sorted(maps.Keys(gone))) {
 		if gone[path] == folderMark {
 			w.deleteFolder(path)
 		} else if err := w.delete(path, gone[path]); err != nil {
@@ -119,7 +120,8 @@ func (w *folderWrite) write(ctx context.Context, files []file) (failed []string)
 	var staging errgroup.Group
 	staging.SetLimit(parallelCalls)
 	for i, f := range files {
-		if errs[i] = w.makeFolder(filepath.Dir(filepath.FromSlash(f.path))); errs[i] != nil {
+		errs[i] = w.makeFolder(filepath.Dir(filepath.FromSlash(f.path)))
+		if errs[i] != nil {
 			continue
 		}
 		staging.Go(func() error {

@@ -100,8 +100,8 @@ func (p *part) mergeEvents() {
 		}
 		if kv := p.events[key]; kv != nil {
 			// The events of a response share one block of memory, which a single key would keep.
-			merged = append(merged, &client.KeyValue{Key: []byte(key), Value: slices.Clone(kv.Value),
-				ModRevision: kv.ModRevision, Lease: kv.Lease})
+			merged = append(merged, &client.KeyValue{Key: []byte(key),
+				Value: slices.Clone(kv.Value), ModRevision: kv.ModRevision, Lease: kv.Lease})
 		}
 	}
 	p.kvs, p.events = append(merged, rest...), nil

@@ -30,8 +30,8 @@ type store map[string]string
 func (s store) Below(_ context.Context, key string) (kvs []*client.KeyValue, _ error) {
 	for i, k := range slices.Sorted(maps.Keys(s)) {
 		if strings.HasPrefix(k, strings.TrimSuffix(key, "/")+"/") {
-			kvs = append(kvs,
-				&client.KeyValue{Key: []byte(k), Value: []byte(s[k]), Lease: 7, ModRevision: int64(i)})
+			kvs = append(kvs, &client.KeyValue{Key: []byte(k), Value: []byte(s[k]), Lease: 7,
+				ModRevision: int64(i)})
 		}
 	}
 	return kvs, nil
@@ -189,7 +189,8 @@ func TestServiceKnowsEachLayout(t *testing.T) {
 	require.Equal(t, "[[::1]:6 h:1 h:2 h:3 h:4 h:5 unix:/s] []",
 		run(t, keys, "prefix = '/p'", `{{service "web"}} {{service "none"}}`))
 	require.Equal(t, "::1,6,1 h,1,1b h,2,2 h,3,1 h,4,1 h,5,1 ,,1 ", run(t, keys, "",
-		`{{range service "web"}}{{.Host}},{{.Port}},{{len .Addresses}}{{index .Metadata "zone"}} {{end}}`))
+		`{{range service "web"}}{{.Host}},{{.Port}},{{len .Addresses}}`+
+			`{{index .Metadata "zone"}} {{end}}`))
 }
 
 type fakeDNS struct{}
@@ -215,7 +216,8 @@ func TestLookupsAreSorted(t *testing.T) {
 }
 
 func TestEncryptedValues(t *testing.T) {
-	owner, err := openpgp.NewEntity("test", "", "", &packet.Config{Algorithm: packet.PubKeyAlgoEdDSA})
+	quick := &packet.Config{Algorithm: packet.PubKeyAlgoEdDSA}
+	owner, err := openpgp.NewEntity("test", "", "", quick)
 	require.NoError(t, err)
 	var ring, message bytes.Buffer
 	armored, err := armor.Encode(&ring, openpgp.PrivateKeyType, nil)

@@ -71,7 +71,7 @@ func Load(dir string) ([]*Resource, error) {
 			return nil, err
 		}
 		if other, taken := byDest[filepath.Clean(r.Dest)]; taken {
-			return nil, fmt.Errorf("%s and %s both write %s. Remove one of them", other, file, r.Dest)
+			return nil, fmt.Errorf("%s and %s both write %s. Remove one", other, file, r.Dest)
 		}
 		byDest[filepath.Clean(r.Dest)], r.keyring = file, ring
 		all = append(all, r)
@@ -87,7 +87,8 @@ func resourcePaths(dir string) (paths []string, err error) {
 		case err != nil:
 			return err
 		case entry.IsDir() && file != root && strings.HasPrefix(entry.Name(), ".."):
-			return fs.SkipDir // a ConfigMap of Kubernetes has each file here, and a link to it above
+			// A ConfigMap of Kubernetes has each file here, and a link to it above.
+			return fs.SkipDir
 		case !entry.IsDir() && strings.HasSuffix(entry.Name(), "toml"):
 			paths = append(paths, file)
 		}

@@ -134,7 +134,9 @@ func lookupFunctions(ctx context.Context) template.FuncMap {
 			order := func(r *net.SRV) string {
 				return fmt.Sprintf("%s%d%d%d", r.Target, r.Port, r.Priority, r.Weight)
 			}
-			slices.SortFunc(records, func(a, b *net.SRV) int { return cmp.Compare(order(a), order(b)) })
+			slices.SortFunc(records, func(a, b *net.SRV) int {
+				return cmp.Compare(order(a), order(b))
+			})
 			return records
 		},
 	}

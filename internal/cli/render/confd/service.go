@@ -51,7 +51,7 @@ func instancesOf(ctx context.Context, source Source, name string) (all []Instanc
 		}
 		all = append(all, in)
 	}
-	// After a crash, a new process may register beside the key of the old one. The newer key counts.
+	// After a crash, a process may register beside the key of the old one. The newer one counts.
 	slices.SortFunc(all, func(a, b Instance) int {
 		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(b.revision, a.revision))
 	})
