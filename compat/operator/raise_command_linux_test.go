@@ -50,7 +50,7 @@ func TestThePreviousReleaseComesBackAfterARaise(t *testing.T) {
 	b.Kill()
 	until(t, "a recovery", func(context.Context) error {
 		return exec.Command(process.Binary, "recover", "--yes", "--name", a.Name,
-			"--initial-advertise-peer-urls", a.PeerURL()).Run()
+			"--data-dir", a.Dir, "--initial-advertise-peer-urls", a.PeerURL()).Run()
 	})
 	grows(a, 1000)
 

@@ -31,7 +31,7 @@ func samePath(a, b string) bool {
 
 // isCopy reports whether the restored cluster repeats the revisions of its source.
 func (r *restoreFlags) isCopy() bool {
-	return r.copiesFile || r.fromArchive() && *r.archive.Bump == 0
+	return r.copiesFile || (r.fromArchive() && *r.archive.Bump == 0)
 }
 
 // sourceOfFile keeps a test copy out of the archive of production, whose peer URLs it may have.
