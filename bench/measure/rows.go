@@ -70,6 +70,7 @@ func scenes(p *Plan) []*scene {
 		pagedListsScene(p),
 		archiveScene(p),
 		undoScene(p),
+		applyScene(p),
 		renderScene(p),
 		autopilotScene(p),
 		churnScene(p, p.ChurnKeys/10, 1), churnScene(p, p.ChurnKeys, 0.35),

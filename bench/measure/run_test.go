@@ -50,7 +50,8 @@ func TestEveryRow(t *testing.T) {
 		works = append(works, row.Work)
 		etcds := 1
 		if strings.HasPrefix(row.Work, "archive: ") || strings.HasPrefix(row.Work, "autopilot: ") ||
-			strings.HasPrefix(row.Work, "undo: ") || strings.HasPrefix(row.Work, "render: ") {
+			strings.HasPrefix(row.Work, "undo: ") || strings.HasPrefix(row.Work, "render: ") ||
+			strings.HasPrefix(row.Work, "apply: ") {
 			etcds = 0
 		}
 		if strings.HasPrefix(row.Work, "rivals: ") {

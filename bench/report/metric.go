@@ -46,6 +46,7 @@ const (
 	MaxDelay    Metric = "delay, longest"
 	OfBackup    Metric = "times that of a backup"
 	OfChecksum  Metric = "times that of sha256sum"
+	OfLoad      Metric = "times that of load"
 	MemberGrew  Metric = "peak of the member, times that before"
 	RestoreGrew Metric = "peak of a restore, times that before"
 
@@ -72,7 +73,7 @@ var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Window, RenewalP9
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
 	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, ColdBytes, ReadBytes,
-	OfChecksum, Passes, OfRestored}
+	OfChecksum, OfLoad, Passes, OfRestored}
 
 func (m Metric) unit() string {
 	switch m {
@@ -82,7 +83,8 @@ func (m Metric) unit() string {
 		return "bytes/s"
 	case Failed, Lost, Elections, Calls:
 		return "calls"
-	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored:
+	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored,
+		OfLoad:
 		return "ratio"
 	case Memory, Private, Growth, Size, ColdBytes, ReadBytes:
 		return "bytes"
