@@ -3,7 +3,7 @@ package lifecycle
 import (
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/replica"
 )
 
 // revisionEpoch is 2025-01-01 UTC, in seconds of unix time. The count from it has at most 14 digits
@@ -16,5 +16,5 @@ func (p *Process) clockRevision() int64 {
 	if clock := p.Config.Env().Clock; clock != nil {
 		now = clock
 	}
-	return max(0, int64(now().Sub(time.Unix(revisionEpoch, 0))/machine.RevisionEvery))
+	return max(0, int64(now().Sub(time.Unix(revisionEpoch, 0))/replica.RevisionEvery))
 }

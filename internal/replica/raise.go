@@ -8,6 +8,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
+// RevisionEvery is the pace of the clock of machine.RaiseRevision. A cluster is slower, on average.
+const RevisionEvery = 10 * time.Microsecond
+
 // raiseRestored makes the raise of the revision the first command of a restored cluster. It goes
 // past the queue, so that raft has it before any other member knows of this leader.
 func (r *Replica) raiseRestored(now time.Duration) {
@@ -15,7 +18,7 @@ func (r *Replica) raiseRestored(now time.Duration) {
 		return
 	}
 	// The member may have waited for its quorum for days, while another restore has served.
-	clock := r.cfg.ClockRevision + int64(now/machine.RevisionEvery)
+	clock := r.cfg.ClockRevision + int64(now/RevisionEvery)
 	c := wire.Command{ID: r.shared.NextID(), Kind: wire.KindRange, User: auth.Member.User,
 		AuthRevision: auth.Member.Revision, Body: machine.RaiseRevision(clock)}
 	if r.node.Propose([][]byte{wire.AppendCommand(nil, &c)}) == nil {

@@ -23,8 +23,9 @@ const (
 
 // request is what a URL and its headers ask for.
 type request struct {
-	key                string // or the prefix of a list
-	ifMatch, ifNoMatch condition
+	key       string // or the prefix of a list
+	ifMatch   condition
+	ifNoMatch condition
 
 	ttlSeconds int64
 	wait       time.Duration

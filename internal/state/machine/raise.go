@@ -3,7 +3,6 @@ package machine
 import (
 	"slices"
 	"strconv"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -15,9 +14,6 @@ import (
 
 const (
 	raiseKey = ownKeys + "revision"
-
-	// RevisionEvery is the pace of the clock of RaiseRevision. A cluster is slower, on average.
-	RevisionEvery = 10 * time.Microsecond
 
 	// blindRaise is added if the clock is behind the revision, and so tells nothing.
 	blindRaise = 1_000_000_000
