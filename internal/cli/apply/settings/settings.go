@@ -65,7 +65,7 @@ func (f *Format) Check(file []byte) error {
 	if err != nil {
 		return err
 	}
-	return f.explain(f.check(text))
+	return f.explain(text, f.check(text))
 }
 
 // Expand calls a function for each setting of a file. Each error has a line.
@@ -74,7 +74,7 @@ func (f *Format) Expand(file []byte, each func(Setting) error) error {
 	if err != nil {
 		return err
 	}
-	return f.explain(f.expand(text, func(s Setting) error {
+	return f.explain(text, f.expand(text, func(s Setting) error {
 		if err := each(s); err != nil {
 			return fmt.Errorf("line %d: %w", s.Line, err)
 		}
@@ -90,11 +90,29 @@ type syntaxError struct {
 
 func (e *syntaxError) Error() string { return fmt.Sprintf("line %d: %s", e.line, e.problem) }
 
-func (f *Format) explain(err error) error {
+func (f *Format) explain(text []byte, err error) error {
 	if e, ok := errors.AsType[*syntaxError](err); ok {
-		return fmt.Errorf("line %d: this is not valid %s: %s", e.line, f.name, e.problem)
+		return fmt.Errorf("line %d: this is not valid %s: %s%s", e.line, f.name, e.problem,
+			f.invisibleCause(text, e.line))
 	}
 	return err
+}
+
+// invisibleCause names a character that an editor does not show, in the line of an error or in the
+// one above it.
+func (f *Format) invisibleCause(text []byte, lineOfError int) string {
+	number := 0
+	for line := range bytes.Lines(text) {
+		number++
+		switch {
+		case number < lineOfError-1 || number > lineOfError:
+		case bytes.Contains(line, []byte("\u00a0")):
+			return fmt.Sprintf(". Line %d has a no-break space: type a plain one", number)
+		case f == yamlFormat && bytes.HasPrefix(bytes.TrimLeft(line, " "), []byte("\t")):
+			return fmt.Sprintf(". Line %d is indented with a tab: use spaces", number)
+		}
+	}
+	return ""
 }
 
 // textOf returns a file in UTF-8 with the line ends of Unix. So a checkout on Windows gives the

@@ -142,7 +142,8 @@ func TestBadFilesAreRefusedWithTheirLineAndWithoutTheirValues(t *testing.T) {
 	}{
 		{".yaml", "a: hush: b\n", "line 1: this is not valid YAML: mapping values", true},
 		{".yaml", "a:\n  b: 1\n  c: 2\n d: hush\ne: 1\n", "line 4: this is not valid YAML", true},
-		{".yaml", "a: 1\nb:\n\tc: hush\n", "line 3: this is not valid YAML", true},
+		{".yaml", "a: 1\nb:\n\tc: hush\n", "Line 3 is indented with a tab", true},
+		{".toml", "a = 1\nb =\u00a0'hush'\n", "Line 2 has a no-break space", true},
 		{".yaml", "a: 1\nb: \"hush\nc: 1\n", "line 2: this is not valid YAML", true},
 		{".yaml", "a: 1\nb: *hush\nc: 1\n", "line 2: this is not valid YAML: an alias", true},
 		{".yaml", "a: 1\n---\nb: [hush\n", "line 3: this is not valid YAML", true},
