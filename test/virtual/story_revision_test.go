@@ -3,6 +3,7 @@
 package virtual_test
 
 import (
+	"fmt"
 	"io"
 	"testing"
 	"time"
@@ -270,4 +271,32 @@ func TestMovedMembersStart(t *testing.T) {
 			require.Equal(t, 1, s.count("a"))
 		})
 	}
+}
+
+// The manual names the index of a v2 lock as its fencing token.
+func TestARestoreRaisesTheIndexOfV2(t *testing.T) {
+	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
+		s.setClocks(untilToday)
+		s.v2(0, "PUT /saved?value=1", 201)
+		backup := s.savedSnapshot()
+		for range 2 {
+			var seen uint64
+			for range 20 {
+				seen = s.v2(0, "POST /lock?value=1", 201).Index
+			}
+			for _, m := range s.Members {
+				m.Wipe()
+				m.Restore(backup, false)
+			}
+			s.start(s.Members...)
+			s.v2(1, fmt.Sprint("GET /lock?wait=true&recursive=true&waitIndex=", seen+1), 400)
+			raised := s.v2(1, "POST /lock?value=1", 201).Index
+			require.Greater(t, raised, seen)
+
+			require.NoError(t, s.nth(2).Stop())
+			s.start(s.nth(2))
+			require.Equal(t, raised, s.v2(2, "GET /saved?quorum=true", 200).Index)
+			s.agree()
+		}
+	})
 }

@@ -56,4 +56,7 @@ func (m *Machine) raiseRevision(argument []byte) {
 	clock, _ := strconv.ParseInt(string(argument), 10, 64) // isRevision has checked it
 	// Beyond the highest revision, it changes nothing, on all members alike.
 	_ = m.kv.Raise(m.batch, raiseBy(m.kv.Rev(), clock))
+	if !m.tree.Unused() { // an unused keyspace must stay so for a rollback to etcd
+		m.tree.Raise(m.batch, raiseBy(int64(m.tree.Index()), clock))
+	}
 }

@@ -167,6 +167,13 @@ func (t *Tree) Rest(index uint64) {
 	}
 }
 
+// Raise moves the index forward, so that each earlier index is out of the history.
+func (t *Tree) Raise(b engine.Batch, by uint64) {
+	t.Rest(t.index + by + Window)
+	t.unused = true // so the next change stores the whole history
+	t.Bump(b)
+}
+
 // done adds an event to the history.
 func (t *Tree) done(b engine.Batch, e *Event) *Event {
 	if t.unused {
