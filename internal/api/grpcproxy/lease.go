@@ -159,9 +159,13 @@ type renewals struct {
 // newRenewals returns streams with the credentials of a call. They outlast the call.
 func (l *leases) newRenewals(call context.Context, streams int) *renewals {
 	identity, md := identityOf(call)
-	ctx, cancel := context.WithCancel(withMetadata(l.p.ctx, md))
-	r := &renewals{identity: identity, cancel: cancel, streams: make([]renewalStream, streams)}
 	c := pb.NewLeaseClient(l.p.client.Load().ActiveConnection())
+	return renewalsOver(withMetadata(l.p.ctx, md), c, identity, streams)
+}
+
+func renewalsOver(ctx context.Context, c pb.LeaseClient, identity string, streams int) *renewals {
+	ctx, cancel := context.WithCancel(ctx)
+	r := &renewals{identity: identity, cancel: cancel, streams: make([]renewalStream, streams)}
 	for i := range r.streams {
 		r.streams[i] = renewalStream{c: c, ctx: ctx, unanswered: make(chan struct{}, maxUnanswered),
 			mu: slowlock.New()}

@@ -24,7 +24,8 @@ func TestManyRenewalsOnOneStream(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { _ = conn.Close() }()
 	ctx := t.Context()
-	shared, answers := newRenewals(ctx, "", pb.NewLeaseClient(conn)), make(chan renewed, 100_000)
+	shared := renewalsOver(ctx, pb.NewLeaseClient(conn), "", sharedStreams)
+	answers := make(chan renewed, 100_000)
 	for range 100 {
 		go func() {
 			for range cap(answers) / 100 {
