@@ -48,6 +48,10 @@ type batcher struct {
 	bytes   int
 	// rejected counts the writes of the last txn, if it has certainly written nothing.
 	rejected int64
+	revision int64 // of the last response
+	// keepsLeases is what an unguarded plan expects of the next keys: that they have leases. A txn
+	// checks that. Neighbors are mostly alike, so it stays until a key proves it wrong.
+	keepsLeases bool
 }
 
 func (b *batcher) add(ctx context.Context, w Write) error {
@@ -81,6 +85,9 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 		return err
 	}
 	resp, err := b.await(ctx, b.txn(writes))
+	if err == nil {
+		b.revision = resp.Txn().Header.GetRevision()
+	}
 	expired := errors.Is(err, rpctypes.ErrLeaseNotFound)
 	tooMany := errors.Is(err, rpctypes.ErrTooManyOps)
 	denied := errors.Is(err, rpctypes.ErrPermissionDenied) &&
@@ -88,17 +95,14 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 	switch {
 	case err == nil && resp.Txn().Succeeded:
 		b.Written += int64(n)
-		revision := resp.Txn().Header.GetRevision()
-		b.Revisions.Add(revision, revision)
-		for _, w := range writes {
-			if w.keepsLease {
-				b.KeptLeases++
-			}
+		b.Revisions.Add(b.revision, b.revision)
+		if b.keepsLeases {
+			b.KeptLeases += int64(n)
 		}
 	case err == nil && !b.guarded && n > 1: // a read of only the keys has no leases in etcd 3.7
 		return b.sendHalves(ctx, writes)
 	case err == nil && !b.guarded:
-		writes[0].keepsLease = !writes[0].keepsLease
+		b.keepsLeases = !b.keepsLeases
 		return b.send(ctx, writes)
 	case err == nil:
 		rest := unchanged(writes, resp.Txn())
@@ -123,7 +127,7 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
 		return cmp.Or(findForbidden(ctx, b.kv, writes...), err)
 	default:
-		if b.refuses(err) {
+		if b.refuses(ctx, err, writes) {
 			b.rejected = int64(n)
 		} else {
 			b.Unsure = int64(n)
@@ -156,11 +160,28 @@ func (b *batcher) await(ctx context.Context, txn client.Op) (client.OpResponse, 
 }
 
 // refuses reports whether an error proves that a txn has written nothing.
-func (b *batcher) refuses(err error) bool {
+func (b *batcher) refuses(ctx context.Context, err error, writes []Write) bool {
 	if errors.Is(err, rpctypes.ErrNoSpace) {
-		return b.isCairn // etcd applies the write that fills its database
+		// An etcd gives this error also for a txn that it has applied, if that fills its database.
+		return b.isCairn || b.areUnwritten(ctx, writes)
 	}
 	return tooLarge(err) || !client.OutcomeUnknown(err)
+}
+
+// areUnwritten reports whether no key shows the writes of a txn that has ended. It sends no txn,
+// which a full etcd may refuse, too.
+func (b *batcher) areUnwritten(ctx context.Context, writes []Write) bool {
+	for _, w := range writes {
+		resp, err := b.kv.Do(ctx, client.OpGet(w.Key, client.WithKeysOnly()))
+		if err != nil {
+			return false
+		}
+		kvs := resp.Get().Kvs
+		if (len(kvs) == 0 && w.Delete) || (len(kvs) > 0 && kvs[0].ModRevision > b.revision) {
+			return false
+		}
+	}
+	return true
 }
 
 // findForbidden names the first key that the user may not write, which an etcd does not tell. Its
@@ -195,15 +216,17 @@ func (b *batcher) txn(writes []Write) client.Op {
 	var compares []client.Cmp
 	var ops, reads []client.Op
 	for _, w := range writes {
-		ops = append(ops, w.op())
+		op := w.op()
 		switch {
 		case b.guarded:
 			compares = append(compares, client.Compare(client.ModRevision(w.Key), "=", w.Seen))
-		case w.keepsLease:
+		case b.keepsLeases:
+			op = client.OpPut(w.Key, w.Value, client.WithIgnoreLease())
 			compares = append(compares, client.Compare(client.LeaseValue(w.Key), "!=", 0))
 		default:
 			compares = append(compares, client.Compare(client.LeaseValue(w.Key), "=", 0))
 		}
+		ops = append(ops, op)
 		if b.guarded && len(writes) > 1 {
 			reads = append(reads, client.OpGet(w.Key, client.WithKeysOnly()))
 		}

@@ -22,9 +22,17 @@ import (
 type scriptedKV struct {
 	client.KV
 	decide func(context.Context, []client.Op) error
+	keys   map[string]int64 // the revision of each key that a read finds
 }
 
 func (kv scriptedKV) Do(ctx context.Context, op client.Op) (client.OpResponse, error) {
+	if op.IsGet() {
+		resp := &client.GetResponse{}
+		if revision, found := kv.keys[string(op.KeyBytes())]; found {
+			resp.Kvs = []*client.KeyValue{{Key: op.KeyBytes(), ModRevision: revision}}
+		}
+		return resp.OpResponse(), ctx.Err()
+	}
 	_, then, otherwise := op.Txn()
 	resp := &client.TxnResponse{Succeeded: true, Header: &pb.ResponseHeader{Revision: 7}}
 	return resp.OpResponse(), kv.decide(ctx, slices.Concat(then, otherwise))
@@ -92,4 +100,56 @@ func TestAFullCairnRefusesForCertain(t *testing.T) {
 	done, err := p.Run(t.Context())
 	require.ErrorContains(t, err, "The cluster has refused the next 128.")
 	require.Zero(t, done.Unsure)
+}
+
+func TestTheKeysTellWhetherAFullEtcdHasRefused(t *testing.T) {
+	const refused, unsure = "The cluster has refused the next 2.", "2 more may have happened"
+	for name, c := range map[string]struct {
+		keys map[string]int64
+		want string
+	}{
+		"no key has changed":   {map[string]int64{"gone": 3}, refused},
+		"the put is older":     {map[string]int64{"gone": 3, "new": 7}, refused},
+		"the put is newer":     {map[string]int64{"gone": 3, "new": 8}, unsure},
+		"the deletion is done": {nil, unsure},
+	} {
+		kv := scriptedKV{keys: c.keys, decide: func(_ context.Context, ops []client.Op) error {
+			if len(ops) == 1 {
+				return nil
+			}
+			return rpctypes.ErrNoSpace
+		}}
+		p := NewPlan(&client.Client{KV: kv}, nil, true)
+		require.NoError(t, p.Add(Write{Key: "gone", Delete: true, Seen: 3}))
+		require.NoError(t, p.Add(Write{Key: "new"}))
+		_, err := p.Run(t.Context())
+		require.ErrorContains(t, err, c.want, name)
+	}
+}
+
+// leasedKV has a lease on each key.
+type leasedKV struct {
+	client.KV
+	txns int
+}
+
+func (kv *leasedKV) Do(_ context.Context, op client.Op) (client.OpResponse, error) {
+	kv.txns++
+	compares, _, _ := op.Txn()
+	wantsNone := func(c client.Cmp) bool { return c.GetCompare().Result == pb.Compare_EQUAL }
+	resp := &client.TxnResponse{Succeeded: !slices.ContainsFunc(compares, wantsNone),
+		Header: &pb.ResponseHeader{Revision: int64(kv.txns)}}
+	return resp.OpResponse(), nil
+}
+
+func TestKeysWithLeasesAreOverwrittenInBatches(t *testing.T) {
+	kv := &leasedKV{}
+	p := NewPlan(&client.Client{KV: kv}, nil, false)
+	for i := range 1000 {
+		require.NoError(t, p.Add(Write{Key: fmt.Sprint(i)}))
+	}
+	done, err := p.Run(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 1000, done.KeptLeases)
+	require.Less(t, kv.txns, 30)
 }

@@ -30,8 +30,6 @@ type Write struct {
 	Harmless bool
 	// Needs is a key that the plan writes earlier. A conflict of that one counts for this one, too.
 	Needs string
-
-	keepsLease bool // the key has a lease, and an unguarded plan must leave it that
 }
 
 func (w Write) size() int { return 2*len(w.Key) + len(w.Value) } // the compare has the key, too
@@ -39,9 +37,6 @@ func (w Write) size() int { return 2*len(w.Key) + len(w.Value) } // the compare 
 func (w Write) op() client.Op {
 	if w.Delete {
 		return client.OpDelete(w.Key)
-	}
-	if w.keepsLease {
-		return client.OpPut(w.Key, w.Value, client.WithIgnoreLease())
 	}
 	return client.OpPut(w.Key, w.Value, client.WithLease(client.LeaseID(w.Lease)))
 }
@@ -54,6 +49,7 @@ type Plan struct {
 	access  *inspectpb.AccessAnswer // nil if the server does not tell
 	Count   int64
 	largest Write
+	checked int64  // the revision of the cluster at CheckLargest
 	Again   string // the command that does the rest; empty if it is the same one
 	writes  Spool
 	Refused *Spool          // see batcher
@@ -102,7 +98,10 @@ func (p *Plan) Close() { p.writes.Close() }
 func (p *Plan) CheckLargest(ctx context.Context) error {
 	w, ops := p.largest, []client.Op{p.largest.op()}
 	never := client.Compare(client.ModRevision(w.Key), "<", 0)
-	_, err := p.Client.Do(ctx, client.OpTxn([]client.Cmp{never}, ops, nil))
+	resp, err := p.Client.Do(ctx, client.OpTxn([]client.Cmp{never}, ops, nil))
+	if err == nil {
+		p.checked = resp.Txn().Header.GetRevision()
+	}
 	if errors.Is(err, rpctypes.ErrPermissionDenied) {
 		if named := findForbidden(ctx, p.Client, w); named != nil || w.Lease != 0 {
 			return named // the batcher leaves out a key whose lease is forbidden
@@ -132,7 +131,7 @@ func (p *Plan) Run(ctx context.Context) (Outcome, error) {
 		return Outcome{}, NothingWritten(err)
 	}
 	b := &batcher{kv: p.Client, guarded: p.guarded, maxOps: txnOps, refused: p.Refused,
-		lost: p.lost, isCairn: p.access != nil}
+		lost: p.lost, isCairn: p.access != nil, revision: p.checked}
 	if err := p.send(ctx, b); err != nil {
 		next := "The same command does the rest"
 		if p.Again != "" {
