@@ -259,7 +259,7 @@ func noteLosses(a *command.App, file *dumpReader) {
 		a.Say("Left out: %s with a lease (--skip-leased=false loads them, and they never expire).",
 			words.Counted(file.leased, "key"))
 	} else if file.leased > 0 {
-		a.Note("%s had a lease. A loaded key has none, and does not expire.",
+		a.Note("%s had a lease. A load copies no lease, so a new key does not expire.",
 			words.Counted(file.leased, "key"))
 	}
 	if n := file.unvalued.count; n > 0 {

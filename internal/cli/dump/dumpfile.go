@@ -14,6 +14,7 @@ import (
 
 const (
 	maxRecordBytes  = 256 << 20 // bounds the memory for one key of a file
+	maxReadBytes    = 1 << 20
 	maxListDepth    = 8
 	maxRecordFields = 64 // an object with more fields is flat
 )
@@ -109,7 +110,8 @@ func (r *dumpReader) Read(p []byte) (int, error) {
 	if r.unused > maxRecordBytes {
 		return 0, fmt.Errorf("a record has more than %d MiB", maxRecordBytes>>20)
 	}
-	n, err := r.in.Read(p)
+	// The decoder doubles its buffer, so one read could fill it far beyond the limit.
+	n, err := r.in.Read(p[:min(len(p), maxReadBytes)])
 	r.lines += bytes.Count(p[:n], []byte("\n"))
 	r.unused += n
 	if text := bytes.TrimRight(p[:n], " \r"); len(text) > 0 {

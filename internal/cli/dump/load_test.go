@@ -141,8 +141,11 @@ func TestNoKeyOutlivesItsOwner(t *testing.T) {
 	m.Put(m.NewLease(), "lock/1", "")
 	dump, _ := m.Run(0, "", "dump ''")
 	const withTTL = `[{"key":"a","value":"1","ttl":0},{"key":"lock/1","value":"","ttl":30}]`
+	const ofConsul = `[{"Key":"a","Value":"MQ==","LockIndex":0},` +
+		`{"Key":"lock/1","Value":"","LockIndex":1,"Session":"adf4238a"}]`
 	for file, flags := range map[string]string{
-		dump: "", m.OK("get '' --prefix -w json"): " --skip-leased", withTTL: " --encoding text",
+		ofConsul: "",
+		dump:     "", m.OK("get '' --prefix -w json"): " --skip-leased", withTTL: " --encoding text",
 	} {
 		m.OK("del '' --prefix")
 		stdout, _ := m.Run(0, file, "load -"+flags)

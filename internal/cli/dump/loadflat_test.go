@@ -1,6 +1,7 @@
 package dump
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -55,6 +56,17 @@ func TestALargeObjectIsReadKeyByKey(t *testing.T) {
 	}
 }
 
+// The limit must hold however large the buffer of the decoder has become.
+func TestAReadEndsNearTheLimitOfARecord(t *testing.T) {
+	buffer := make([]byte, 4*maxReadBytes)
+	r := &dumpReader{in: bytes.NewReader(buffer), unused: maxRecordBytes}
+	n, err := r.Read(buffer)
+	require.NoError(t, err)
+	require.LessOrEqual(t, n, maxReadBytes)
+	_, err = r.Read(buffer)
+	require.ErrorContains(t, err, "more than 256 MiB")
+}
+
 func TestAnAmbiguousFlatFileNamesTheCause(t *testing.T) {
 	m := clitest.Start(t, commands)
 	const encoded = `{"a": "aGk=", "b": "MQ=="}`
@@ -65,6 +77,7 @@ func TestAnAmbiguousFlatFileNamesTheCause(t *testing.T) {
 		`{"": "1"}`:                            "a key is empty",
 		"{\"caf\xe9\": \"1\"}":                 "not UTF-8",
 		`{"a": "1", "b": {"c": "2"}}`:          "make it flat",
+		`{"a": "1"} {"b": "2", "header": {}}`:  "make it flat",
 		`{"a": "1", "key": "x"}`:               "is read as one record",
 		`{"a": "1", "value": "x"}`:             "is read as one record",
 		`{"name": "a"} {"name": "b"}`:          "may be records",

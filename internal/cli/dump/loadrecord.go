@@ -34,6 +34,9 @@ func (r *dumpReader) record(o *dumpObject, fields []jsonField) error {
 		}
 	}
 	if o.response && o.key == nil {
+		if o.outermost && o.unknown != "" { // a tree may have a folder with the name "header"
+			return errTree
+		}
 		return nil
 	}
 	if err := r.checkFields(o); err != nil {
