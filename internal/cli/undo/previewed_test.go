@@ -1,11 +1,17 @@
 package undo
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/clitest"
 )
@@ -159,4 +165,64 @@ func TestAPatternCanStandForAllKeys(t *testing.T) {
 	m.Run(128, "", "undo --revisions 3 --yes")
 	require.Contains(t, m.OK("undo --include * --revisions 3 --yes"), "Done: 2 keys.")
 	require.Contains(t, m.OK("dump --include *"), "Dumped 2 keys")
+}
+
+// The first holder has let go, and the mistake has deleted the key of the second one.
+func TestALockDoesNotGoBackToAnEarlierHolder(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(m.NewLease(), "db/leader", "first")
+	at := m.Put(0, "db/config", "x")
+	m.OK("del db/leader")
+	m.Put(m.NewLease(), "db/leader", "second")
+	m.OK("del db/ --prefix")
+	m.OK("undo db/ --yes --at " + at)
+	require.Equal(t, map[string]string{"db/config": "x"}, m.All())
+}
+
+func TestALeasedKeyThatThePreviewHasLeftAloneStaysAway(t *testing.T) {
+	m := clitest.Start(t, commands)
+	owner := m.NewLease()
+	m.Put(owner, "db/leader", "me")
+	at := m.Put(0, "db/config", "x")
+	m.OK("del db/leader")
+	m.OK("del db/config")
+	printed := undoIn(t, m.OK("undo db/ --at "+at))
+
+	m.Put(owner, "db/leader", "me")
+	m.Put(0, "db/other", "")
+	m.OK("del db/ --prefix")
+	m.OK(printed)
+	require.Equal(t, map[string]string{"db/config": "x"}, m.All())
+}
+
+func TestAPreviewOfAPinnedCommandKeepsItsPin(t *testing.T) {
+	m := clitest.Start(t, commands)
+	at := m.Put(0, "app/color", "blue", "app/token", "t")
+	m.OK("del app/color")
+	printed := undoIn(t, m.OK("undo app/ --at "+at))
+	m.OK("del app/token")
+	m.OK(undoIn(t, m.OK(strings.TrimSuffix(printed, " --yes"))))
+	require.Equal(t, map[string]string{"app/color": "blue"}, m.All())
+}
+
+func TestTheBackupOfAnAncestorNeedsNoFlag(t *testing.T) {
+	var backup bytes.Buffer
+	m := clitest.Start(t, commands, func(cfg *cairn.Config) {
+		ancestor, err := cairn.Start(t.Context(), *cfg)
+		require.NoError(t, err)
+		c, err := client.NewFromURL(ancestor.URL())
+		require.NoError(t, err)
+		_, err = c.Put(t.Context(), "conf/db", "x")
+		require.NoError(t, err)
+		resp, err := c.SnapshotWithVersion(t.Context())
+		require.NoError(t, err)
+		_, err = backup.ReadFrom(resp.Snapshot)
+		require.NoError(t, errors.Join(err, resp.Snapshot.Close(), c.Close(), ancestor.Stop()))
+		cfg.ForceNewCluster = true
+	})
+	path := filepath.Join(t.TempDir(), "backup.db")
+	require.NoError(t, os.WriteFile(path, backup.Bytes(), 0o600))
+	m.OK("del conf/db")
+	require.Contains(t, m.OK("undo conf/ --yes --backup "+path), "it has the history")
+	require.Equal(t, map[string]string{"conf/db": "x"}, m.All())
 }
