@@ -221,7 +221,7 @@ func TestALocalClusterStartsAsPrinted(t *testing.T) {
 	sh := shellIn(t, t.TempDir())
 	port, err := ports.Block(2)
 	require.NoError(t, err)
-	out := sh(fmt.Sprintf(`cairn cluster new "it's \$a #dir" --local --member 010=localhost:%d >steps
+	out := sh(fmt.Sprintf(`cairn cluster new "it's \$a #1dir" --local --member 010=localhost:%d >steps
 		eval "$(sed -n '/--config-file/s/$/ >log 2>\&1 \&/; /^  /p' steps)"
 		cairn auth status
 		cairn cluster add it* --member m2=127.0.0.2:%[1]d
