@@ -71,7 +71,7 @@ func (c *Change) Run(ctx context.Context, cl *client.Client, inParts bool) (Outc
 	if err := c.checkPermission(ctx, cl); err != nil {
 		return Outcome{}, err
 	}
-	s := &changeSender{batcher{kv: cl, isCairn: c.IsCairn}, c.Prefix, c.Revision}
+	s := &changeSender{batcher{kv: cl, isCairn: c.IsCairn, revision: c.Revision}, c.Prefix}
 	err := s.sendGuarded(ctx, c.Writes, c.kept)
 	if exceedsLimit(err) && len(c.kept) > 0 {
 		err = s.sendGuarded(ctx, c.Writes, nil)
@@ -121,10 +121,10 @@ func deletionsLast(writes []Write) []Write {
 	})...)
 }
 
+// changeSender writes only while no key of the prefix is newer than the revision of its batcher.
 type changeSender struct {
 	batcher
-	prefix   string
-	revision int64 // no key of the prefix may be newer
+	prefix string
 }
 
 func (s *changeSender) sendInParts(ctx context.Context, writes []Write, maxBytes int) error {
@@ -160,7 +160,7 @@ func (s *changeSender) sendGuarded(ctx context.Context, writes []Write, kept []s
 		return ErrChanged
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
 		return cmp.Or(findForbidden(ctx, s.kv, writes...), err)
-	case !s.refuses(err):
+	case !s.refuses(ctx, err, writes):
 		s.Unsure = int64(len(writes))
 	}
 	return err
