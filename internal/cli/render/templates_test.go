@@ -89,13 +89,15 @@ func TestARoleForThePrefixIsEnough(t *testing.T) {
 	}
 	dir := confdir(t, resource("a", "keys = ['/app']", `{{getvs "/*/x"}}`),
 		resource("b", "keys = ['/app']", `{{getv "/app" "default"}}`),
+		resource("d", "keys = ['/app']", `{{getvs "/app"}}`),
 		resource("c", "keys = ['/secret']", `{{getvs "/*/x"}}`))
 	_, stderr := m.Run(1, "", "render --user ann:a --confdir "+dir)
 	require.Contains(t, stderr, `this user may not read the key "/app"`)
 	require.Contains(t, stderr, `needs a role that may read the prefix "/secret/"`)
 	require.Equal(t, files{"a": "[1]"}, filesIn(t, dir+"/out"))
 	m.OK("render --user root:r --confdir " + dir)
-	require.Equal(t, files{"a": "[1]", "b": "hidden", "c": "[2]"}, filesIn(t, dir+"/out"))
+	require.Equal(t, files{"a": "[1]", "b": "hidden", "c": "[2]", "d": "[hidden]"},
+		filesIn(t, dir+"/out"))
 
 	m.OK("render --user ann:a /app " + t.TempDir())
 	_, stderr = m.Run(1, "", "render --user ann:a /secret "+t.TempDir())

@@ -238,3 +238,23 @@ func TestEncryptedValues(t *testing.T) {
 		withRing(`{{cgetv "/s/a"}} {{cget "/s/a"}} {{cgets "/s/*"}} {{cgetvs "/s/*"}}`))
 	require.Contains(t, withRing(`{{cgetv "/plain"}}`), "decrypt the value")
 }
+
+func TestAParserKeepsItsValueOutOfTheError(t *testing.T) {
+	for _, parser := range []string{"atoi", "parseBool", "json", "jsonArray", "base64Decode"} {
+		got := run(t, store{"/a": "hunter2"}, "keys = ['/a']", `{{getv "/a" | `+parser+`}}`)
+		assert.Contains(t, got, "error calling "+parser)
+		assert.NotContains(t, got, "hunter2")
+	}
+}
+
+func TestAnInterruptedLookupIsNoEmptyList(t *testing.T) {
+	system := resolver
+	resolver = fakeDNS{}
+	t.Cleanup(func() { resolver = system })
+	all, err := load(t, map[string]string{"conf.d/a.toml": head, "templates/t": `{{lookupIP "x"}}`})
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = all[0].Execute(ctx, store{})
+	require.ErrorIs(t, err, context.Canceled)
+}

@@ -43,6 +43,10 @@ func (r *Resource) Execute(ctx context.Context, source Source) ([]byte, error) {
 	if err := t.Execute(&out, nil); err != nil {
 		return nil, err
 	}
+	// The end of ctx makes each lookup fail, and the template takes that for an empty list.
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	return out.content.Bytes(), nil
 }
 

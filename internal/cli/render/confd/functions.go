@@ -27,7 +27,7 @@ var plainFunctions = template.FuncMap{
 	"split": strings.Split, "toLower": strings.ToLower, "toUpper": strings.ToUpper,
 	"trimSuffix": strings.TrimSuffix, "base": path.Base, "dir": path.Dir,
 
-	"atoi": strconv.Atoi, "parseBool": strconv.ParseBool,
+	"atoi": withoutText(strconv.Atoi), "parseBool": withoutText(strconv.ParseBool),
 	"json": fromJSON[map[string]any], "jsonArray": fromJSON[[]any],
 	"base64Encode": func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) },
 	"base64Decode": func(s string) (string, error) {
@@ -59,6 +59,17 @@ var plainFunctions = template.FuncMap{
 		_, err := os.Stat(name)
 		return !errors.Is(err, fs.ErrNotExist)
 	},
+}
+
+// withoutText keeps the text out of the error of a parser, because it may be a secret.
+func withoutText[T any](parse func(string) (T, error)) func(string) (T, error) {
+	return func(text string) (T, error) {
+		value, err := parse(text)
+		if quoting, ok := errors.AsType[*strconv.NumError](err); ok {
+			err = fmt.Errorf("parse the value: %w", quoting.Err)
+		}
+		return value, err
+	}
 }
 
 func fromJSON[T any](text string) (value T, err error) {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"text/template"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
 // Pair is a key with its value, as templates see it.
@@ -74,7 +76,8 @@ func (s *keySet) beginningWith(start string) []Pair {
 // exists fails for a key that the user may not read: a default must not stand in for its value.
 func (s *keySet) exists(key string) (bool, error) {
 	if slices.Contains(s.denied, key) {
-		return false, fmt.Errorf("this user may not read the key %q", path.Join(s.prefix, key))
+		return false, fmt.Errorf("%w: this user may not read the key %q",
+			rpctypes.ErrPermissionDenied, path.Join(s.prefix, key))
 	}
 	_, found := s.search(key)
 	return found, nil
@@ -117,6 +120,9 @@ func (s *keySet) gets(pattern string) (Pairs, error) {
 	}
 	if _, err := path.Match(pattern, ""); err != nil {
 		return nil, fmt.Errorf("%w: %q", err, pattern)
+	}
+	if _, err := s.exists(pattern); err != nil {
+		return nil, err
 	}
 	matches := Pairs{}
 	for _, p := range s.beginningWith(literal) {
