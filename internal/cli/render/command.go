@@ -42,6 +42,7 @@ If a template or its check fails, the last good file stays.`,
 			if err != nil {
 				return err
 			}
+			defer t.close()
 			if watch {
 				return watchCluster(a, cmd, t)
 			}
@@ -83,6 +84,8 @@ type target interface {
 	// owesReload reports whether a program has not been told of a new file.
 	owesReload() bool
 	reload(ctx context.Context) (problems []error)
+	// close lets another run have the files.
+	close()
 }
 
 // renderer is one run of the command.
@@ -98,6 +101,10 @@ type renderer struct {
 
 func (r *renderer) once(ctx context.Context) error {
 	r.catchUp(ctx)
+	if ctx.Err() != nil && len(r.fileErrors) > 0 { // the signal has caused them
+		r.fileErrors = []error{errors.New("interrupted before all files were current. " +
+			"Run the command again")}
+	}
 	if err := errors.Join(r.problems()...); err != nil {
 		return err
 	}

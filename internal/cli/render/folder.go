@@ -19,6 +19,7 @@ type folder struct {
 	app         *command.App
 	prefix, dir string
 
+	lock    *folderLock       // nil before the first round
 	record  *record           // nil before the first round
 	current map[string][]byte // the files that the last round has left right, by path
 	loss    lossGuard
@@ -40,7 +41,6 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 		return 0, []error{fmt.Errorf("no key begins with %q, so %s stays as it is. "+
 			"Check the prefix and the cluster with 'cairn ls'", f.prefix, words.Shown(f.dir))}
 	}
-	files, problems := filesOf(f.prefix, kvs)
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return 0, []error{err}
 	}
@@ -49,12 +49,21 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 		return 0, []error{err}
 	}
 	defer func() { _ = root.Close() }()
-	if err := f.loadRecord(root); err != nil {
+	if err := f.claim(root); err != nil {
 		return 0, []error{err}
+	}
+	files, refused := filesOf(f.prefix, kvs, f.lock.ignoresCase(root))
+	var problems []error
+	for _, r := range refused {
+		problems = append(problems, fmt.Errorf(
+			"the key %q gets no file: %w. Rename or delete the key", f.prefix+r.path, r.reason))
 	}
 
 	w := &folderWrite{app: f.app, root: root, record: f.record, touched: map[string]bool{}}
-	w.deleteAllBut(files)
+	if f.current == nil {
+		w.removeAbandoned(files, f.lock.held)
+	}
+	w.deleteAllBut(files, refused)
 	var changed []file
 	current := make(map[string][]byte, len(files))
 	for _, file := range files {
@@ -63,9 +72,6 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 			changed = append(changed, file)
 		}
 	}
-	if f.current == nil {
-		w.removeAbandoned(files)
-	}
 	for _, path := range w.write(ctx, changed) {
 		delete(current, path)
 	}
@@ -73,8 +79,15 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 	return len(files), append(problems, w.finish()...)
 }
 
-// loadRecord reads the record in the first round, and if somebody has emptied the folder since.
-func (f *folder) loadRecord(root *os.Root) (err error) {
+// claim takes the lock and reads the record: in the first round, and if somebody has emptied the
+// folder since.
+func (f *folder) claim(root *os.Root) (err error) {
+	if f.lock == nil || !f.lock.isAt(root, f.lock.name) {
+		f.close()
+		if f.lock, err = lockFolder(root, f.prefix); err != nil {
+			return err
+		}
+	}
 	if f.record != nil {
 		if _, err := root.Stat(f.record.name); err == nil {
 			return nil
@@ -85,14 +98,35 @@ func (f *folder) loadRecord(root *os.Root) (err error) {
 	return err
 }
 
+func (f *folder) close() {
+	if f.lock != nil {
+		_ = f.lock.file.Close() // it has no content
+	}
+	f.lock, f.record = nil, nil
+}
+
 // file is a key as a file. Its path has slashes, and is relative to the folder.
 type file struct {
 	path    string
 	content []byte
 }
 
-// filesOf returns the files for sorted keys, and an error for each key that cannot be a file.
-func filesOf(prefix string, kvs []*client.KeyValue) (files []file, problems []error) {
+// refusal is a key that cannot be a file.
+type refusal struct {
+	path   string
+	reason error
+}
+
+// filesOf returns the files for sorted keys, and the keys that get none.
+func filesOf(
+	prefix string, kvs []*client.KeyValue, ignoreCase bool,
+) (files []file, refused []refusal) {
+	spellings := map[string]int{}
+	if ignoreCase {
+		for _, kv := range kvs {
+			spellings[strings.ToLower(string(kv.Key))]++
+		}
+	}
 	for _, kv := range kvs {
 		key := string(kv.Key)
 		path := key[len(prefix):]
@@ -100,21 +134,30 @@ func filesOf(prefix string, kvs []*client.KeyValue) (files []file, problems []er
 			continue // other tools mark a folder in this way
 		}
 		err := checkPath(path)
-		if err == nil && len(prefixSpan(key+"/").of(kvs)) > 0 {
+		switch {
+		case err != nil:
+		case len(prefixSpan(key+"/").of(kvs)) > 0:
 			err = errors.New("other keys need a folder of this name")
+		case ignoreCase && spellings[strings.ToLower(key)] > 1:
+			err = errors.New("another key differs only in case, which this folder ignores")
 		}
 		if err != nil {
-			problems = append(problems,
-				fmt.Errorf("the key %q gets no file: %w. Rename or delete the key", key, err))
+			refused = append(refused, refusal{path, err})
 			continue
 		}
 		files = append(files, file{path, kv.Value})
 	}
-	return files, problems
+	return files, refused
 }
+
+// longestPath is the limit of Linux. Without one, a single key could make countless folders.
+const longestPath = 4096
 
 // checkPath refuses a path that leaves the folder, or that another path could also name.
 func checkPath(path string) error {
+	if len(path) > longestPath {
+		return fmt.Errorf("its path has more than %d bytes", longestPath)
+	}
 	for name := range strings.SplitSeq(path, "/") {
 		switch lower := strings.ToLower(name); {
 		case name == "":

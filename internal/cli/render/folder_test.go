@@ -66,7 +66,8 @@ func TestNoKeyWritesOutsideOfTheFolder(t *testing.T) {
 	require.NoError(t, os.Symlink("../outside", filepath.Join(dir, "link")))
 	require.NoError(t, os.Symlink("../outside/x", filepath.Join(dir, "filelink")))
 	bad := []string{"", "../up", "a/../../up", "/abs", "a//b", "./a", "nul\x00", "slash/",
-		".git/hooks/x", OwnFiles + "-1", "link/x", "link/new/x", "filelink", "folder", "good"}
+		".git/hooks/x", OwnFiles + "-1", "link/x", "link/new/x", "filelink", "folder", "good",
+		strings.Repeat("a/", longestPath/2) + "x"}
 	for _, name := range bad {
 		m.Put(0, "app/"+name, "new")
 	}
@@ -76,6 +77,35 @@ func TestNoKeyWritesOutsideOfTheFolder(t *testing.T) {
 	require.Equal(t, files{"outside/x": "old", "dir/folder/x": "old", "dir/good/x": "new"},
 		filesIn(t, top))
 	require.NoDirExists(t, filepath.Join(top, "outside/new"))
+}
+
+func TestAKeyBelowAFileDoesNotDeleteIt(t *testing.T) {
+	m, dir := clitest.Start(t, commands), t.TempDir()
+	m.Put(0, "app/a", "1")
+	m.OK("render app " + dir)
+	m.Put(0, "app/a/stray", "2")
+	_, stderr := m.Run(1, "", "render app "+dir)
+	require.Contains(t, stderr, "other keys need a folder of this name")
+	require.Equal(t, files{"a": "1"}, filesIn(t, dir))
+	m.OK("del app/a")
+	m.OK("render app " + dir)
+	require.Equal(t, files{"a/stray": "2"}, filesIn(t, dir))
+}
+
+func TestKeysThatDifferOnlyInCase(t *testing.T) {
+	m, dir := clitest.Start(t, commands), t.TempDir()
+	m.Put(0, "app/a", "1")
+	m.OK("render app " + dir)
+	// With this link, each folder looks like one that ignores case.
+	lock := OwnFiles + "-lock-" + prefixTag("app/")
+	err := os.Link(filepath.Join(dir, lock), filepath.Join(dir, strings.ToUpper(lock)))
+	if !os.IsExist(err) {
+		require.NoError(t, err)
+	}
+	m.Put(0, "app/A", "2", "app/B", "3")
+	_, stderr := m.Run(1, "", "render app "+dir)
+	require.Equal(t, 2, strings.Count(stderr, "differs only in case"))
+	require.Equal(t, files{"a": "1", "B": "3"}, filesIn(t, dir))
 }
 
 // Later releases must read this record.
@@ -100,10 +130,12 @@ func TestStagedFilesOfAKilledRunAreRemoved(t *testing.T) {
 	m, dir := clitest.Start(t, commands), t.TempDir()
 	m.Put(0, "app/a/x", "1")
 	old, young := "a/"+stagePrefix+"OLD", "a/"+stagePrefix+"YOUNG"
-	save(t, dir, files{old: "", young: ""})
+	own := "a/" + stagePrefix + prefixTag("app/") + "YOUNG"
+	save(t, dir, files{old: "", young: "", own: ""})
 	require.NoError(t, os.Chtimes(filepath.Join(dir, old), time.Time{}, time.Unix(1, 0)))
 	m.OK("render app " + dir)
 	require.NoFileExists(t, filepath.Join(dir, old))
+	require.NoFileExists(t, filepath.Join(dir, own))
 	require.FileExists(t, filepath.Join(dir, young), "another run may still need it")
 }
 

@@ -46,11 +46,16 @@ func (w *folderWrite) touch(name string) {
 
 // deleteAllBut deletes the recorded files whose keys are gone. It comes before the writes, because
 // a new file may need the name of an old folder.
-func (w *folderWrite) deleteAllBut(files []file) {
+func (w *folderWrite) deleteAllBut(files []file, refused []refusal) {
 	gone := maps.Clone(w.record.sums)
 	for _, f := range files {
 		if gone[f.path] != folderMark {
 			delete(gone, f.path)
+		}
+	}
+	for _, r := range refused { // the key exists, so its last good file stays
+		if gone[r.path] != folderMark {
+			delete(gone, r.path)
 		}
 	}
 	// In this order, a folder comes after its files.
@@ -103,13 +108,17 @@ func (w *folderWrite) delete(path, written string) error {
 	return nil
 }
 
-func (w *folderWrite) removeAbandoned(files []file) {
+func (w *folderWrite) removeAbandoned(files []file, locked bool) {
+	tag := ""
+	if locked {
+		tag = w.record.tag
+	}
 	dirs := map[string]bool{".": true}
 	for _, f := range files {
 		dirs[filepath.Dir(filepath.FromSlash(f.path))] = true
 	}
 	for dir := range dirs {
-		removeAbandoned(w.root, dir)
+		removeAbandoned(w.root, dir, tag)
 	}
 }
 
@@ -193,9 +202,9 @@ func (w *folderWrite) stage(f file) (*staged, error) {
 	case old.has(w.root, name, f.content):
 		return nil, nil
 	case old != nil:
-		return stage(w.root, name, f.content, old.access)
+		return stage(w.root, w.record.tag, name, f.content, old.access)
 	}
-	return stage(w.root, name, f.content, private)
+	return stage(w.root, w.record.tag, name, f.content, private)
 }
 
 // recordNew records new files before they appear. After a crash, nothing would delete them else.

@@ -34,7 +34,7 @@ func filesIn(t *testing.T, dir string) files {
 	require.NoError(t, filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
 		require.NoError(t, err)
 		require.NotContains(t, e.Name(), stagePrefix)
-		if e.Type().IsRegular() && !strings.HasPrefix(e.Name(), OwnFiles) {
+		if e.Type().IsRegular() && !strings.HasPrefix(strings.ToLower(e.Name()), OwnFiles) {
 			all[name[len(dir)+1:]] = textOf(t, name)
 		}
 		return nil

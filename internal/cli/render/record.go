@@ -27,6 +27,7 @@ const (
 // record lists the files and folders that render has made for one prefix, and so may delete.
 type record struct {
 	name    string
+	tag     string            // of the prefix
 	sums    map[string]string // by path
 	unsaved bool
 }
@@ -49,7 +50,8 @@ func fileChecksum(root *os.Root, name string) (string, error) {
 
 // loadRecord reads the record of a prefix. Each prefix has its own, so several can share a folder.
 func loadRecord(root *os.Root, prefix string) (*record, error) {
-	r := &record{name: OwnFiles + "-" + checksum([]byte(prefix))[:16], sums: map[string]string{}}
+	tag := prefixTag(prefix)
+	r := &record{name: OwnFiles + "-" + tag, tag: tag, sums: map[string]string{}}
 	text, err := root.ReadFile(r.name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil
@@ -91,7 +93,7 @@ func (r *record) save(root *os.Root) error {
 	for _, path := range slices.Sorted(maps.Keys(r.sums)) {
 		text.WriteString(r.sums[path] + " " + strconv.Quote(path) + "\n")
 	}
-	s, err := stage(root, r.name, text.Bytes(), private)
+	s, err := stage(root, r.tag, r.name, text.Bytes(), private)
 	if err == nil {
 		err = s.replace()
 	}

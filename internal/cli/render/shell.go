@@ -13,11 +13,13 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
+// commandLimit ends a check or a reload that hangs, because all files wait for it. It is a variable
+// for tests.
+var commandLimit = 5 * time.Minute
+
 const (
-	// commandLimit ends a check or a reload that hangs, because all files wait for it.
-	commandLimit = 5 * time.Minute
-	mostOutput   = 4096 // bytes of a failed command that the user sees
-	outputWait   = 200 * time.Millisecond
+	mostOutput = 4096 // bytes of a failed command that the user sees
+	outputWait = 200 * time.Millisecond
 )
 
 // runShell runs a line of the user. Its error has the end of the output.

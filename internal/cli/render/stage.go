@@ -20,7 +20,7 @@ const OwnFiles = ".cairn-render"
 const (
 	stagePrefix = OwnFiles + "-new-"
 	// abandonedAfter is the age of a staged file whose process has died. No check runs so long.
-	abandonedAfter = 2 * commandLimit
+	abandonedAfter = 10 * time.Minute
 )
 
 // disk is the whole file system, or an *os.Root, which no name and no link can leave.
@@ -91,9 +91,10 @@ type staged struct {
 	access     access // which the file has got: only root can give a file away
 }
 
-func stage(d disk, dest string, content []byte, want access) (*staged, error) {
+// stage puts the tag into the name of the file, for removeAbandoned.
+func stage(d disk, tag, dest string, content []byte, want access) (*staged, error) {
 	s := &staged{disk: d, dest: dest, content: content,
-		name: filepath.Join(filepath.Dir(dest), stagePrefix+rand.Text())}
+		name: filepath.Join(filepath.Dir(dest), stagePrefix+tag+rand.Text())}
 	f, err := d.OpenFile(s.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, private.mode)
 	if err != nil {
 		return nil, s.withoutName(err)
@@ -141,8 +142,8 @@ func (s *staged) replace() error {
 func (s *staged) discard() { _ = s.disk.Remove(s.name) } // otherwise removeAbandoned gets it
 
 // removeAbandoned removes the staged files that a killed process has left in a folder. What it
-// cannot remove does no harm.
-func removeAbandoned(d disk, dir string) {
+// cannot remove does no harm. lockedTag is empty, or a tag that no other process uses now.
+func removeAbandoned(d disk, dir, lockedTag string) {
 	f, err := d.OpenFile(dir, os.O_RDONLY, 0)
 	if err != nil {
 		return
@@ -153,8 +154,10 @@ func removeAbandoned(d disk, dir string) {
 		if !strings.HasPrefix(name, stagePrefix) {
 			continue
 		}
+		own := lockedTag != "" && strings.HasPrefix(name, stagePrefix+lockedTag)
 		name = filepath.Join(dir, name)
-		if info, err := d.Stat(name); err == nil && time.Since(info.ModTime()) > abandonedAfter {
+		info, err := d.Stat(name)
+		if err == nil && (own || time.Since(info.ModTime()) > abandonedAfter) {
 			_ = d.Remove(name)
 		}
 	}

@@ -4,6 +4,7 @@ package render
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -17,3 +18,5 @@ func setAccess(*os.File, access) (access, error) { return private, nil }
 func shellCommand(ctx context.Context, line string) *exec.Cmd {
 	return exec.CommandContext(ctx, "cmd", "/C", line)
 }
+
+func tryLock(*os.File) error { return errors.ErrUnsupported }

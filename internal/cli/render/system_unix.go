@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/cairn-kv/cairn/internal/base/errno"
 )
 
@@ -33,6 +35,20 @@ func setAccess(f *os.File, want access) (access, error) {
 	return accessOf(info), nil
 }
 
+// shellCommand gives the shell a session of its own. So the end of ctx also ends the children of
+// the shell, and Ctrl-C in the terminal does not stop half of a reload.
 func shellCommand(ctx context.Context, line string) *exec.Cmd {
-	return exec.CommandContext(ctx, "/bin/sh", "-c", line)
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", line)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Cancel = func() error {
+		err := syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		if errors.Is(err, syscall.ESRCH) {
+			return os.ErrProcessDone
+		}
+		return err
+	}
+	return cmd
 }
+
+// tryLock locks a file until it is closed, or until the process ends.
+func tryLock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }

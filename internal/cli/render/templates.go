@@ -41,7 +41,7 @@ func newTemplates(a *command.App, dir string) (target, error) {
 		f := &templateFile{Resource: r}
 		_, err := os.Lstat(f.reloadMark())
 		f.owesReload = err == nil && r.ReloadCmd != ""
-		removeAbandoned(wholeDisk{}, filepath.Dir(r.Dest))
+		removeAbandoned(wholeDisk{}, filepath.Dir(r.Dest), "")
 		t.files = append(t.files, f)
 	}
 	return t, nil
@@ -126,7 +126,7 @@ func (t *templates) replace(
 	if sameContent && old.access == want {
 		return nil
 	}
-	s, err := stage(wholeDisk{}, f.Dest, content, want)
+	s, err := stage(wholeDisk{}, "", f.Dest, content, want)
 	if err != nil {
 		return err
 	}
@@ -170,6 +170,8 @@ func (f *templateFile) prepare(ctx context.Context, s *staged) error {
 	}
 	return mark.Close()
 }
+
+func (t *templates) close() {}
 
 func (t *templates) owesReload() bool {
 	for _, f := range t.files {

@@ -292,3 +292,42 @@ func TestAWatchMayStartBeforeItsCluster(t *testing.T) {
 		})
 	}
 }
+
+func TestASecondRunWaitsForTheFolder(t *testing.T) {
+	dir := t.TempDir()
+	root, err := os.OpenRoot(dir)
+	require.NoError(t, err)
+	defer func() { _ = root.Close() }()
+	first, err := lockFolder(root, "app/")
+	require.NoError(t, err)
+	play(t, []string{"app/a=1"}, "app "+dir, func(s *scene) {
+		require.Contains(t, s.stderr.String(), `another 'cairn render' writes "app/"`)
+		require.Empty(t, filesIn(t, dir))
+		require.NoError(t, first.file.Close())
+		s.wait(slowestRetry)
+		require.Equal(t, files{"a": "1"}, filesIn(t, dir))
+		_, err := lockFolder(root, "app/")
+		require.ErrorContains(t, err, "another")
+		other, err := lockFolder(root, "other/")
+		require.NoError(t, err)
+		require.NoError(t, other.file.Close())
+	})
+}
+
+func TestAWatchNoticesThePermissionForASingleKey(t *testing.T) {
+	dir := confdir(t, resource("a", "keys = ['/a']", `{{getv "/a"}}`))
+	play(t, []string{"/a=1"}, "--confdir "+dir, func(s *scene) {
+		require.Contains(t, s.stderr.String(), `may not read the key "/a"`)
+		s.refuse.Store(false)
+		s.wait(2 * slowestReadRetry)
+		require.Equal(t, files{"a": "1"}, filesIn(t, dir+"/out"))
+	}, func(s *scene) {
+		s.refuse.Store(true)
+		s.Hook = func(_ context.Context, _ string, request any) error {
+			if r, ok := request.(*pb.RangeRequest); ok && string(r.Key) == "/a" && s.refuse.Load() {
+				return rpctypes.ErrGRPCPermissionDenied
+			}
+			return nil
+		}
+	})
+}
