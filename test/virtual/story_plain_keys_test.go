@@ -32,9 +32,12 @@ type plainResponse struct {
 
 // plain sends a request such as "GET /kv/a" to the first member. headers has names and values.
 func (s *story) plain(request, body string, headers ...string) plainResponse {
+	return s.plainAt(s.Members[0].URL(), request, body, headers...)
+}
+
+func (s *story) plainAt(url, request, body string, headers ...string) plainResponse {
 	method, path, _ := strings.Cut(request, " ")
-	q, err := http.NewRequestWithContext(s.ctx, method, s.Members[0].URL()+path,
-		strings.NewReader(body))
+	q, err := http.NewRequestWithContext(s.ctx, method, url+path, strings.NewReader(body))
 	require.NoError(s.t, err)
 	for i := 0; i < len(headers); i += 2 {
 		q.Header.Set(headers[i], headers[i+1])
@@ -104,10 +107,23 @@ func TestAKeyHasAURL(t *testing.T) {
 			"GET /kv/k?wait=2h", "GET /kv/k?limit=1", "GET /kv/k?list&after=a"} {
 			s.plainIs(400, request, "new")
 		}
+		s.plainIs(400, "PUT /kv/k", "end", "Content-Range", "bytes 5-7/8")
+		s.plainIs(400, "GET /kv/k?list", "", "If-Match", `"1"`)
 		s.plainIs(405, "POST /kv/k", "new")
 		s.plainIs(413, "PUT /kv/k", strings.Repeat("x", config.Default().MaxRequestBytes))
 		s.plainIs(413, "PUT /kv/k", strings.Repeat("x", config.Default().MaxRequestBytes+1))
 		require.Empty(t, s.storedValue("k"))
+	})
+}
+
+func TestAProxyDoesNotChangeTheKeyOfAURL(t *testing.T) {
+	tell(t, virtual.Features{Voters: 1, V2Proxy: true}, func(t *testing.T, s *story) {
+		for _, key := range []string{"app/color", "/rooted", "a//b", "a/./b/..", "../v3/kv/put"} {
+			r := s.plainAt(s.V2ProxyURL(), "PUT /kv/"+key, key)
+			require.Equal(t, http.StatusNoContent, r.status, key)
+			require.Equal(t, key, s.storedValue(key))
+			require.Equal(t, key, s.plainAt(s.V2ProxyURL(), "GET /kv/"+key, "").body)
+		}
 	})
 }
 

@@ -25,7 +25,10 @@ var proxyPages = []string{
 func ProxyRoutes() []string { return slices.Clone(proxyPages) }
 
 // ProxyMux is an http.ServeMux for the pages of a proxy. Its zero value is ready.
-type ProxyMux struct{ mux http.ServeMux }
+type ProxyMux struct {
+	mux  http.ServeMux
+	rest http.Handler // the page "/", or nil
+}
 
 // Handle adds a page. A page without a row is a mistake in the program: it panics.
 func (m *ProxyMux) Handle(path string, page http.Handler) {
@@ -35,6 +38,9 @@ func (m *ProxyMux) Handle(path string, page http.Handler) {
 	if !slices.ContainsFunc(proxyPages, listed) {
 		panic("access: the page " + path + " has no row in internal/api/access/proxypages.go")
 	}
+	if path == "/" {
+		m.rest = page
+	}
 	m.mux.Handle(path, page)
 }
 
@@ -42,4 +48,11 @@ func (m *ProxyMux) Handle(path string, page http.Handler) {
 func (m *ProxyMux) HandleFunc(path string, page http.HandlerFunc) { m.Handle(path, page) }
 
 // ServeHTTP implements http.Handler.
-func (m *ProxyMux) ServeHTTP(w http.ResponseWriter, r *http.Request) { m.mux.ServeHTTP(w, r) }
+func (m *ProxyMux) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// A ServeMux would redirect a key with "//" or ".." to another key.
+	if m.rest != nil && strings.HasPrefix(r.URL.Path, PlainPath) {
+		m.rest.ServeHTTP(w, r)
+		return
+	}
+	m.mux.ServeHTTP(w, r)
+}

@@ -84,6 +84,10 @@ func parseRequest(r *http.Request) (_ *request, err error) {
 		return nil, errors.New("name a key, as in /kv/app/color, or add ?list")
 	case writes && len(q.ifMatch.revisions) > 1:
 		return nil, errors.New("a write takes one ETag in If-Match")
+	case writes && r.Header.Get("Content-Range") != "": // the part would replace the whole value
+		return nil, errors.New("send the whole value, without Content-Range: it cannot be resumed")
+	case q.list && q.ifMatch.given():
+		return nil, errors.New("a list takes no If-Match: the URL in next keeps its revision")
 	case q.wait > 0 && q.revision > 0:
 		return nil, errors.New("only the first page of a list can wait")
 	case q.after != "" && !strings.HasPrefix(q.after, q.key):
