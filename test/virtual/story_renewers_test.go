@@ -225,3 +225,30 @@ func TestAMemberThatHasMissedARenewerLearnsOfIt(t *testing.T) {
 		require.Equal(t, before, index())
 	})
 }
+
+func TestALearnerAsksForRenewersOnlyWhenItIsAVoter(t *testing.T) {
+	tellRenewer(t, virtual.Features{Voters: 1}, func(s oldStreams, r renewer) {
+		index := func() uint64 {
+			status, err := pb.NewMaintenanceClient(r.conn).Status(r.ctx, &pb.StatusRequest{})
+			require.NoError(s.t, err)
+			return status.RaftIndex
+		}
+		entriesOfARenewal := func() uint64 {
+			time.Sleep(5 * time.Second)
+			before := index()
+			require.NoError(s.t, r.renewAt(s.endpoints[0], r.lease))
+			time.Sleep(2 * time.Second)
+			return index() - before
+		}
+		learner := s.Add()
+		added, err := s.k.MemberAddAsLearner(s.ctx, []string{learner.PeerURL()})
+		require.NoError(s.t, err)
+		s.start(learner)
+		require.Zero(s.t, entriesOfARenewal())
+
+		s.ok(s.k.MemberPromote(s.ctx, added.Member.ID))
+		require.EqualValues(s.t, 1, entriesOfARenewal())
+		s.expire()
+		require.NoError(s.t, r.renewAt(learner.URL(), r.lease))
+	})
+}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -27,6 +28,7 @@ const (
 
 // Member is what a Keeper needs of its member.
 type Member interface {
+	MemberID() cluster.ID
 	View() *machine.View
 	ProposeMessage(ctx context.Context, kind wire.Kind, m proto.Message) (machine.Result, error)
 }
@@ -77,6 +79,10 @@ func (k *Keeper) Close() {
 // askForMissed makes all members announce each renewer again, at its next renewal.
 func (k *Keeper) askForMissed(ctx context.Context) {
 	v := k.Member.View()
+	// A learner asks when it is a voter. It may be a trial beside etcd, which warns of each entry.
+	if me, _ := v.Cluster.Member(k.Member.MemberID()); me.IsLearner {
+		return
+	}
 	due := k.Table.takeMissed() && v.Auth.Enabled && v.Leases.Len() > 0
 	if due && k.announce(ctx, nil) != nil {
 		k.Table.Missed()
