@@ -21,6 +21,7 @@ const (
 	Goroutines  Kind = "goroutines"
 	Descriptors Kind = "descriptors"
 	Series      Kind = "metric series"
+	Renewers    Kind = "saved renewers" // pairs of a token and a lease
 	Objects     Kind = "objects"
 	ObjectBytes Kind = "bytes of objects"
 )
@@ -68,6 +69,8 @@ var limits = map[Kind]limit{
 	Goroutines: {slack: 10},
 	// The first error of a call, or the first snapshot for a peer, adds a counter or a histogram.
 	Series: {slack: 50},
+	// They end with their leases. A leak of them is too small to show in the heap or in the bytes.
+	Renewers: {slack: 10},
 	// The archive has between one and two times its retention, because whole bases expire.
 	Objects:     {slack: 20, share: 0.5},
 	ObjectBytes: {slack: 64 * kib, share: 0.5, perKey: kib},

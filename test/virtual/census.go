@@ -28,6 +28,9 @@ func (c *Cluster) Census(roles map[string]*Member) (s census.Sample) {
 		s.AddMetrics(role, metrics)
 		s.Add(role, census.Descriptors, int64(m.disk.files.Handles()+m.process.host.Sockets()))
 		require.NoError(c.t, s.AddDirectory(role, m.dir, m.disk.files, vfs.OS()))
+		renewers, err := m.Dir().Renewers()
+		require.NoError(c.t, err)
+		s.Add(role, census.Renewers, int64(len(renewers)))
 	}
 	var diskCalls int64
 	for _, m := range c.Members {

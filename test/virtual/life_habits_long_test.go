@@ -36,6 +36,7 @@ var habits = []habit{
 	{"jobs with etcd's client", 20 * time.Second, runEtcdJob},
 	{"jobs with cairn's client", 2 * time.Minute, runCairnJob},
 	{"services of v2", time.Minute, registerInV2},
+	{"services with curl", 2 * time.Minute, registerAtURL},
 	{"users", 5 * time.Minute, addAndDeleteUser},
 	{"monitoring", 5 * time.Minute, monitor},
 	{"backups", 10 * time.Minute, saveBackup},
@@ -159,9 +160,23 @@ func registerInV2(ctx context.Context, l *life, n int) error {
 	if err := l.request(ctx, http.MethodPut, url+"?value=up&ttl=20"); err != nil {
 		return err
 	}
+	return l.giveUp(ctx, url+"-never?wait=true")
+}
+
+// registerAtURL does the same with a key of v3.
+func registerAtURL(ctx context.Context, l *life, n int) error {
+	url := fmt.Sprint(l.urls[0], "/kv/services/", n)
+	if err := l.request(ctx, http.MethodPut, url+"?ttl=20"); err != nil {
+		return err
+	}
+	return l.giveUp(ctx, url+"-never?wait")
+}
+
+// giveUp leaves a request that waits for a change.
+func (l *life) giveUp(ctx context.Context, url string) error {
 	waiting, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	err := l.request(waiting, http.MethodGet, url+"-never?wait=true")
+	err := l.request(waiting, http.MethodGet, url)
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("the watch has ended early: %w", err)
 	}
