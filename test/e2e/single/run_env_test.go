@@ -4,6 +4,7 @@ package single
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -11,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -59,4 +61,31 @@ func TestRunPassesSignalsInputAndTheExitCode(t *testing.T) {
 		require.Error(t, err)
 		require.Contains(t, string(out), want)
 	}
+}
+
+func TestRunStartsNoProgramWithAPartOfItsSettings(t *testing.T) {
+	t.Parallel()
+	m, ctx := process.StartSingle(t), testtime.Context(t)
+	k := m.Connect()
+	for batch := range 100 {
+		puts := make([]clientv3.Op, 100)
+		for i := range puts {
+			puts[i] = clientv3.OpPut(fmt.Sprint("app/", batch, "/", i), "")
+		}
+		_, err := k.Do(ctx, clientv3.OpTxn(nil, puts, nil))
+		require.NoError(t, err)
+	}
+	run := func() (string, error) {
+		out, err := exec.CommandContext(ctx, process.Binary, "run", "--endpoints", m.URL(),
+			"--env", "app", "--", "true").CombinedOutput()
+		return string(out), err
+	}
+	out, err := run()
+	require.NoError(t, err, out)
+
+	_, err = k.Put(ctx, "app/last", "")
+	require.NoError(t, err)
+	out, err = run()
+	require.Error(t, err)
+	require.Contains(t, out, `"app/" has 10001 keys`)
 }
