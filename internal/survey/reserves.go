@@ -11,7 +11,10 @@ import (
 func MissingReserve(visits []Visit) string {
 	for _, v := range visits {
 		r := v.Report
-		if r == nil || r.Learner {
+		if r == nil {
+			return v.Endpoint + ": " + v.Outage()
+		}
+		if r.Learner {
 			continue
 		}
 		if outage := v.Outage(); outage != "" {

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,4 +34,9 @@ func TestMissingReserve(t *testing.T) {
 		change(visits[0].Report, visits[1].Report)
 		require.Equal(t, want, MissingReserve(visits))
 	}
+}
+
+func TestASilentMemberIsNoReserve(t *testing.T) {
+	require.Equal(t, "a:2379: no answer in time",
+		MissingReserve([]Visit{{Endpoint: "a:2379", Err: context.DeadlineExceeded}}))
 }

@@ -1,11 +1,14 @@
 package cairnctl
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
@@ -21,7 +24,7 @@ func (a *app) AwaitReserves(cmd *cobra.Command, cfg *client.Config) error {
 	patience, cancel := a.Timed(cmd)
 	defer cancel()
 	for {
-		missing := survey.MissingReserve(a.visitAll(cmd.Context(), cfg, cfg.Endpoints))
+		missing := survey.MissingReserve(a.visitForReserves(cmd.Context(), cfg))
 		if missing == "" {
 			return cmd.Context().Err()
 		}
@@ -30,6 +33,23 @@ func (a *app) AwaitReserves(cmd *cobra.Command, cfg *client.Config) error {
 				missing)
 		}
 	}
+}
+
+// visitForReserves asks over gRPC where it gets no report, as with --listen-client-http-urls. It
+// leaves out a member that tells its status only to an administrator: that one may be healthy.
+func (a *app) visitForReserves(ctx context.Context, cfg *client.Config) []survey.Visit {
+	visits := survey.Survey(cfg.Endpoints, nil, func(endpoint string) survey.Visit {
+		v := visit(ctx, cfg, endpoint, a.Timeout())
+		if v.Report == nil {
+			limited, cancel := context.WithTimeout(ctx, a.Timeout())
+			defer cancel()
+			v.Report, v.Err = reportOfEtcd(limited, cfg, endpoint)
+		}
+		return v
+	})
+	return slices.DeleteFunc(visits, func(v survey.Visit) bool {
+		return errors.Is(v.Err, rpctypes.ErrPermissionDenied)
+	})
 }
 
 // TellPromotion implements etcdctl.Advisor. Any etcd counts: it may lead when the learner has

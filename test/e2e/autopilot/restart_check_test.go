@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -24,8 +25,25 @@ func TestTheCheckBetweenTwoRestartsAgreesWithTheStatus(t *testing.T) {
 		testtime.UntilNoError(t, "a healthy cluster", check)
 		require.Contains(t, f.must(m, "status"), "The cluster tolerates 1 failure.")
 	}
+	failsForAVoterThatHasNeverStarted(t, f)
+}
 
-	// Of four voters, three answer. etcd's check does not look at the fourth.
+func TestTheCheckBetweenTwoRestartsWorksAtPortsWithoutHTTP(t *testing.T) {
+	t.Parallel()
+	f := found(t, 3)
+	for _, m := range f.Members {
+		m.Stop()
+		m.Launch("--listen-client-http-urls", "https://"+process.FreeAddr(t))
+		testtime.UntilNoError(t, "a healthy cluster", func() error {
+			_, err := f.run(f.Members[0], "endpoint health --cluster")
+			return err
+		})
+	}
+	failsForAVoterThatHasNeverStarted(t, f)
+}
+
+// Of four voters, three answer. etcd's check does not look at the fourth.
+func failsForAVoterThatHasNeverStarted(t *testing.T, f *fleet) {
 	fourth := f.machine("d").PeerURL()
 	testtime.UntilNoError(t, "a fourth voter", func() error {
 		_, err := f.run(f.Members[0], "member add d --peer-urls "+fourth)
