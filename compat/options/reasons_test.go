@@ -33,6 +33,10 @@ var reasons = []reason{
 		return strings.HasPrefix(d.file, "name: a\n<<") && strings.HasPrefix(d.cairn, "a") &&
 			oneOf(d.name, "name", "initial-cluster")
 	}},
+	{"a comma and a space", func(d difference) bool {
+		return strings.HasSuffix(d.option, "allowed-cn") && d.name == cairnRefuses &&
+			strings.Contains(d.value, ", ")
+	}},
 	{"`--max-request-bytes`", func(d difference) bool {
 		return d.name == "max-request-bytes" && d.cairn == "1073741824"
 	}},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -43,11 +42,11 @@ func readLayers(ctx context.Context, kv client.KV, prefixes []string) ([]layer, 
 			return nil, fmt.Errorf("%q has %d keys, and at most %d can be variables: name a "+
 				"longer prefix", layers[i].prefix, found.Count, maxSettings)
 		}
+		if len(found.Kvs) == 0 { // after a typing mistake, production would get the defaults
+			return nil, fmt.Errorf("no key is below %q: `cairn ls` shows the prefixes",
+				layers[i].prefix)
+		}
 		layers[i].keys = found.Kvs
-	}
-	// One of several may be empty: a machine need not override anything.
-	if !slices.ContainsFunc(layers, func(l layer) bool { return len(l.keys) > 0 }) {
-		return nil, fmt.Errorf("no key is below %q: `cairn ls` shows the prefixes", prefixes)
 	}
 	return layers, nil
 }

@@ -50,9 +50,8 @@ func TestRunPassesSignalsInputAndTheExitCode(t *testing.T) {
 	require.Error(t, cmd.Wait())
 	require.Equal(t, 42, cmd.ProcessState.ExitCode())
 
-	require.NoError(t, run("--env", "app", "--env", "empty", "--", "true").Run())
 	for want, args := range map[string][]string{
-		"no key is below": {"--env", "ap", "--", "true"},
+		"no key is below": {"--env", "app", "--env", "ap", "--", "true"},
 		"give a prefix":   {"--env", "", "--", "true"},
 		"behind --":       {"--env", "app", "true"},
 		"not found":       {"--env", "app", "--", "no-such-program"},
