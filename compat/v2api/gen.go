@@ -332,6 +332,9 @@ func (g *generator) place(q *request, ps []param) {
 	// cairn takes only 64 KiB of a request's first line and headers: see docs/spec/differences.md.
 	for i, p := range query {
 		query[i].value = p.value[:min(len(p.value), 16<<10)]
+		if p.name == "ttl" && (p.value == "1" || p.value == "7") {
+			query[i].value += "000000" // the two servers would let the key expire at different times
+		}
 	}
 	text, body := encode(query), encode(form)
 	if g.chance(0.6) {
