@@ -40,6 +40,8 @@ text: |
 nothing:
 none: null
 tilde: ~
+tagged: !!str 1
+blank: &blank ""
 empty: []
 1: one
 servers:
@@ -53,6 +55,7 @@ replica:
 		"db/pool/max": "9", "mode": "0755", "country": "no", "home": "$HOME",
 		"big": "123456789012345678901234567890", "day": "2027-01-05", "quoted": "a\tb: 'c'",
 		"text": "one\ntwo\n", "nothing": "", "none": "null", "tilde": "~", "1": "one",
+		"tagged": "1", "blank": "",
 		"servers/0": "a", "servers/1/port": "80", "replica/host": "数据库.example",
 		"replica/version": "1.10", "replica/extra": "yes", "replica/pool/max": "2"}},
 
@@ -151,6 +154,8 @@ func TestBadFilesAreRefusedWithTheirLineAndWithoutTheirValues(t *testing.T) {
 		{".yaml", "a: 1\nb: h\xfcsh\n", "line 2: this is not text in UTF-8", true},
 		{".yaml", "a: 1\n---\nb: hush\n", "line 3: a second document", false},
 		{".yaml", "a: 1\nb: !hush\n", "line 2: a key cannot hold a tag", false},
+		{".yaml", "a: 1\nb: !!hush\n", "line 2: a key cannot hold a tag", false},
+		{".yaml", "a: 1\nb: &hush\n", "line 2: an anchor has no value", false},
 		{".yaml", "a: {{ hush }}\n", "line 1: a name is a list or a mapping", false},
 		{".yaml", "1: a\n'1': hush\n", `line 2: the name "1" is also in line 1`, false},
 		{".yaml", "hush\n", "line 1: the file has one value without a name", false},
@@ -166,6 +171,7 @@ func TestBadFilesAreRefusedWithTheirLineAndWithoutTheirValues(t *testing.T) {
 		{".toml", "a = 1\na = 'hush'\n", "line 2: this is not valid TOML", true},
 		{".toml", "[a]\n[b]\n[a]\n", "line 3: this is not valid TOML", true},
 		{".toml", "a = 1\nmode = 0755\n", "line 2: this is not valid TOML", true},
+		{".toml", "a = 1\nb = 7357e999\n", "line 2: this is not valid TOML", true},
 		{".env", "A=1\n\nhush\n", "line 3: this is not valid .env: expected NAME=VALUE", false},
 		{".env", "A='1\n'\nB=\"hush\n", "line 3: this is not valid .env: a value that", false},
 		{".env", "A='1'hush\n", "line 1: this is not valid .env: a value that", false},
@@ -176,7 +182,7 @@ func TestBadFilesAreRefusedWithTheirLineAndWithoutTheirValues(t *testing.T) {
 	} {
 		_, err := expand(c.name, c.text)
 		require.ErrorContains(t, err, c.want, c.text)
-		require.NotContains(t, err.Error(), "hush")
+		require.NotRegexp(t, "hush|7357", err.Error())
 		format, _ := FormatOf(c.name)
 		if errOfCheck := format.Check([]byte(c.text)); c.broken {
 			require.Equal(t, err, errOfCheck)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -115,6 +116,9 @@ type yamlWalk struct {
 	steps int // that are left
 }
 
+var standardTags = []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!timestamp",
+	"!!binary", "!!map", "!!seq", "!!set", "!!omap", "!!pairs", "!!merge"}
+
 // visit counts a step, and returns the node that an alias stands for.
 func (w *yamlWalk) visit(n *yaml.Node) (*yaml.Node, error) {
 	w.steps--
@@ -125,7 +129,7 @@ func (w *yamlWalk) visit(n *yaml.Node) (*yaml.Node, error) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
-	if !strings.HasPrefix(n.Tag, "!!") { // only the program that reads the file knows its meaning
+	if !slices.Contains(standardTags, n.Tag) { // only the program that reads the file knows others
 		return nil, fmt.Errorf("line %d: a key cannot hold a tag. Put quotes around a value that "+
 			"begins with !", n.Line)
 	}
@@ -137,6 +141,9 @@ func (w *yamlWalk) value(at level, written *yaml.Node) error {
 	switch {
 	case err != nil:
 		return err
+	case n.Anchor != "" && n.Tag == "!!null" && n.Value == "": // such as the password &x7Gq
+		return fmt.Errorf("line %d: an anchor has no value. Put quotes around a value that begins "+
+			"with &", n.Line)
 	case n.Kind == yaml.ScalarNode:
 		return at.yield(n.Value, written.Line, w.each)
 	case n.Kind == yaml.MappingNode:
