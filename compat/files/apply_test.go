@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/compat/process"
@@ -104,5 +105,25 @@ func TestAChangeFailsAsAWholeOnEtcd(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, fmt.Sprint(read+2), done.Revisions.String())
 		}
+	})
+}
+
+func TestAFullEtcdRefusesAChange(t *testing.T) {
+	onEachServer(t, func(t *testing.T, p process.Program) {
+		if strings.HasSuffix(t.Name(), "/cairn") {
+			t.Skip("the tests of apply have the quotas of cairn")
+		}
+		member := startWithQuota(t, p, t.TempDir(), "200000")
+		require.ErrorIs(t, member.write(t, 1), rpctypes.ErrGRPCNoSpace)
+		c, err := client.NewFromURL(member.Addr)
+		require.NoError(t, err)
+		defer func() { _ = c.Close() }()
+		change := bulk.Change{Prefix: "app/", Revision: 1}
+		for i := range 100 {
+			change.Writes = append(change.Writes, bulk.Write{Key: fmt.Sprint("app/", i)})
+		}
+		done, err := change.Run(testtime.Context(t), c, false)
+		require.ErrorIs(t, err, rpctypes.ErrNoSpace)
+		require.Zero(t, done)
 	})
 }

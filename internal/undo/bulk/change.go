@@ -188,8 +188,15 @@ func (s *changeSender) guardedTxn(writes []Write, kept []string) client.Op {
 		abort := client.OpGet(keys[0], client.WithRev(math.MaxInt64))
 		ops = append(ops, client.OpTxn(compares, nil, []client.Op{abort}))
 	}
+	// etcd 3.5 does not count nested puts, and would take them with a full database. One at the top
+	// makes it check.
+	var top []client.Op
 	for _, w := range writes {
-		ops = append(ops, w.op())
+		if top == nil && !w.Delete {
+			top = append(top, w.op())
+		} else {
+			ops = append(ops, w.op())
+		}
 	}
 	for len(ops) > fanOut {
 		var parents []client.Op
@@ -201,5 +208,5 @@ func (s *changeSender) guardedTxn(writes []Write, kept []string) client.Op {
 	all := client.OpGet(s.prefix, client.WithPrefix())
 	noPut := client.Compare(client.ModRevision(string(all.KeyBytes())), "<", s.revision+1).
 		WithRange(string(all.RangeBytes()))
-	return client.OpTxn([]client.Cmp{noPut}, ops, nil)
+	return client.OpTxn([]client.Cmp{noPut}, append(top, ops...), nil)
 }
