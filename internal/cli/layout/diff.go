@@ -13,12 +13,14 @@ import (
 
 func isText(value []byte) bool { return utf8.Valid(value) && bytes.IndexByte(value, 0) < 0 }
 
-// HaveLines reports whether two versions of a value are text, and one of them has several lines.
+// HaveLines reports whether a diff shows two versions of a value best: they differ, both are text,
+// and one of them has several lines.
 func HaveLines(before, after []byte) bool {
 	several := func(value []byte) bool {
 		return bytes.IndexByte(bytes.TrimSuffix(value, []byte("\n")), '\n') >= 0
 	}
-	return (several(before) || several(after)) && isText(before) && isText(after)
+	return (several(before) || several(after)) && isText(before) && isText(after) &&
+		!bytes.Equal(before, after)
 }
 
 // Diff returns a unified diff of two versions of a value, in lines that are safe for a terminal. A
