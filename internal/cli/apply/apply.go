@@ -39,6 +39,7 @@ type apply struct {
 	flags      string // for a command that repeats this one
 	connection string // the part of them that undo takes
 	files      source
+	gaps       []gap
 }
 
 const longHelp = `Brings a file or a folder into a prefix. Without --yes it only shows the changes:
@@ -113,7 +114,7 @@ func (a *apply) take(cmd *cobra.Command, args []string) error {
 }
 
 func (a *apply) readFiles(ctx context.Context) (err error) {
-	a.files, err = readSource(ctx, a.path, a.prefix, a.expand)
+	a.files, a.gaps, err = readSource(ctx, a.path, a.prefix, a.expand)
 	switch {
 	case err != nil:
 		return err
@@ -141,11 +142,26 @@ func (a *apply) run(ctx context.Context, c *client.Client) error {
 		return nil
 	case !a.yes:
 		return a.endPreview(p)
-	case p.counts[remove] > 0 && a.previewed == "" && strings.Trim(a.prefix, "/") == "":
-		return fmt.Errorf("the prefix %q may come from an empty variable, so --prune needs a "+
-			"preview. Nothing was written. To do it: %s", a.prefix, a.pinnedLine(p, ""))
+	}
+	if doubt := a.doubtOfPrune(p); doubt != "" && a.previewed == "" {
+		return fmt.Errorf("%s, so --prune needs a preview. Nothing was written. To do it: %s",
+			doubt, a.pinnedLine(p, ""))
 	}
 	return a.write(ctx, c, p)
+}
+
+// doubtOfPrune says why the deletions of a plan look like an accident, or returns "".
+func (a *apply) doubtOfPrune(p *plan) string {
+	if p.counts[remove] > 0 && strings.Trim(a.prefix, "/") == "" {
+		return fmt.Sprintf("the prefix %q may come from an empty variable", a.prefix)
+	}
+	for _, g := range a.gaps {
+		if g.losesKeys(p.change.Writes) {
+			return words.Shown(g.path) + " is empty, maybe because a step has failed or a " +
+				"submodule is missing"
+		}
+	}
+	return ""
 }
 
 // plan reads the prefix at one revision.

@@ -114,6 +114,10 @@ func TestUndoAndHistoryShowTheSameDiff(t *testing.T) {
 	back := m.OK(printed(t, done, "To undo it") + " --values")
 	require.Contains(t, back, context+"    -\tnew\\x1b\n    +\told\n")
 	require.Contains(t, back, "    now:   new\n    after: old\n")
+
+	m.Put(0, "same", "1\n2\n")
+	m.Put(0, "same", "1\n2\n")
+	require.Contains(t, m.OK("history same --values"), `    same = 1\n2\n`)
 }
 
 // otherWriters are the changes that must stop an apply of k00000 to k00199 with --prune, over the
@@ -219,6 +223,30 @@ func TestPruneRefusesWhatLooksLikeAnAccident(t *testing.T) {
 	require.Equal(t, map[string]string{"a": "1"}, m.All())
 }
 
+func TestPruneDoubtsAnEmptyPartOfTheSource(t *testing.T) {
+	m := clitest.Start(t, commands)
+	for empty, key := range map[string]string{"db.yaml": "app/db/a/b", "sub/.git": "app/sub/a",
+		".env": "app/A"} {
+		apply := "apply " + folderOf(t, map[string]string{"a": "1", empty: "\n"}) +
+			" app --expand --prune --yes"
+		m.Put(0, "app/db2/a", "1", "app/z/a", "1")
+		m.OK(apply) // the deletions are elsewhere
+		m.Put(0, key, "1")
+		_, stderr := m.Run(1, "", apply)
+		require.Contains(t, stderr, strings.TrimSuffix(empty, "/.git")+" is empty")
+		require.Equal(t, map[string]string{"app/a": "1", key: "1"}, m.All())
+		m.OK(printed(t, stderr, "To do it"))
+		require.Equal(t, map[string]string{"app/a": "1"}, m.All())
+	}
+}
+
+func TestAChangeOfOnlyWhiteSpaceIsWritten(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "app/a", "1\n", "app/b", "1")
+	m.OK("apply " + folderOf(t, map[string]string{"a": "1", "b": " 1"}) + " app --yes")
+	require.Equal(t, map[string]string{"app/a": "1", "app/b": " 1"}, m.All())
+}
+
 func TestLargeChanges(t *testing.T) {
 	m := clitest.Start(t, commands) // it takes 50 operations and 300 kB
 	require.Contains(t, m.OK("apply "+settingsFile(t, 0, 4096, "1")+" app --expand --yes"),
@@ -261,6 +289,13 @@ func TestAQuotaRefusesTheWholeChange(t *testing.T) {
 	m.OK(printed(t, stderr, "This shows what is missing"))
 	m.OK(printed(t, stderr, "To undo it") + " --yes")
 	require.Empty(t, m.All())
+
+	// A renamed key is never missing, so they have deleted nothing.
+	m.Put(0, "app/a", "1")
+	m.Run(1, "", "apply "+settingsFile(t, 0, 4000, strings.Repeat("x", 200))+
+		" app --expand --prune --parts --yes")
+	require.Contains(t, m.All(), "app/k00000")
+	require.Equal(t, "1", m.All()["app/a"])
 }
 
 // randomFolder returns files whose names and contents are as odd as a folder allows.

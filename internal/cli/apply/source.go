@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/apply/settings"
 	"github.com/cairn-kv/cairn/internal/cli/render"
@@ -66,30 +68,43 @@ type sourceReader struct {
 	root                *os.Root // of a folder
 	realRoot            string   // its absolute path, without links
 	entries             source
+	gaps                []gap
 	fileBytes, keyBytes int
 }
 
-func readSource(ctx context.Context, path, prefix string, expand bool) (source, error) {
+func readSource(ctx context.Context, path, prefix string, expand bool) (source, []gap, error) {
 	r := &sourceReader{path: path, prefix: prefix, expand: expand}
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
+	case leadsIntoGit(path):
+		err = fmt.Errorf("%s: the link leads to a file of git. Delete it", words.Shown(path))
 	case info.IsDir():
 		err = r.readFolder(ctx)
 	default:
 		err = r.readSingleFile(info)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	slices.SortStableFunc(r.entries, func(a, b entry) int { return strings.Compare(a.key, b.key) })
 	for i := 1; i < len(r.entries); i++ {
 		if a, b := r.entries[i-1], r.entries[i]; a.key == b.key {
-			return nil, fmt.Errorf("%s and %s give the same key, %q. Delete or rename one of them",
-				a.origin(), b.origin(), a.key)
+			return nil, nil, fmt.Errorf("%s and %s give the same key, %q. Delete or rename one of "+
+				"them", a.origin(), b.origin(), a.key)
 		}
 	}
-	return r.entries, nil
+	return r.entries, r.gaps, nil
+}
+
+// leadsIntoGit reports whether a link takes a path into .git, where a CI keeps its token. The path
+// of the source may be a link, and a commit can make it one.
+func leadsIntoGit(name string) bool {
+	isInGit := func(name string) bool {
+		return slices.Contains(strings.Split(strings.ToLower(filepath.ToSlash(name)), "/"), ".git")
+	}
+	resolved, err := filepath.EvalSymlinks(name)
+	return err == nil && isInGit(resolved) && !isInGit(name)
 }
 
 // readSingleFile leaves the name of the file out of the keys of its settings.
@@ -145,12 +160,13 @@ func (r *sourceReader) walk(ctx context.Context, dir string, trail []string) err
 	if err != nil {
 		return fmt.Errorf("%s: %w", words.Shown(r.userPath(dir)), err)
 	}
+	children = slices.DeleteFunc(children, isSkipped)
+	if len(children) == 0 {
+		r.gaps = append(r.gaps, gap{path: r.userPath(dir), prefix: r.prefix + dir + "/"})
+	}
 	for _, child := range children {
 		if err := ctx.Err(); err != nil {
 			return err
-		}
-		if isSkipped(child) {
-			continue
 		}
 		name := path.Join(dir, child)
 		place, info, err := r.resolve(filepath.Join(here, child))
@@ -223,6 +239,9 @@ func (r *sourceReader) readFile(name, place string, info fs.FileInfo) error {
 	if stem != "" { // .env has none
 		dir += stem + "/"
 	}
+	if r.expand && format != nil && len(bytes.TrimSpace(textfile.Decode(content))) == 0 {
+		r.gaps = append(r.gaps, gap{r.userPath(name), r.prefix + dir, stem == ""})
+	}
 	return r.addFile(r.userPath(name), name, dir, format, content)
 }
 
@@ -275,8 +294,8 @@ func (r *sourceReader) add(e entry) error {
 var errTooLarge = fmt.Errorf("the source has more than %s. Apply it in smaller folders",
 	words.Size(maxSourceBytes))
 
-func spend(used *int, bytes int) error {
-	*used += bytes
+func spend(used *int, size int) error {
+	*used += size
 	if *used > maxSourceBytes {
 		return errTooLarge
 	}

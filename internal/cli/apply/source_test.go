@@ -30,7 +30,7 @@ func folderOf(t *testing.T, files map[string]string) string {
 }
 
 func keysOf(t *testing.T, path string, expand bool) map[string]string {
-	files, err := readSource(t.Context(), path, "app/", expand)
+	files, _, err := readSource(t.Context(), path, "app/", expand)
 	require.NoError(t, err)
 	keys := map[string]string{}
 	for _, e := range files {
@@ -50,7 +50,7 @@ func TestKeysOfFilesAndOfSettings(t *testing.T) {
 	file := filepath.Join(dir, "prod", "db.yaml")
 	require.Equal(t, map[string]string{"app/db.yaml": yaml}, keysOf(t, file, false))
 	require.Equal(t, map[string]string{"app/host": "a"}, keysOf(t, file, true))
-	_, err := readSource(t.Context(), filepath.Join(dir, "说明.txt"), "app/", true)
+	_, _, err := readSource(t.Context(), filepath.Join(dir, "说明.txt"), "app/", true)
 	require.ErrorContains(t, err, "--expand knows the endings")
 }
 
@@ -68,6 +68,7 @@ func TestBadFoldersAreRefused(t *testing.T) {
 		"b: the link leads out of the folder":    {"c/b": "-> .."},
 		"a: the link leads to no file":           {"c/a": "-> gone"},
 		"a: the link leads to a file of git":     {"c/a": "-> .git/config", "c/.git/config": "1"},
+		"c: the link leads to a file of git":     {"c": "-> .git", ".git/config": "1"},
 		"up: the link leads in a circle":         {"c/d/up": "-> .."},
 		"b.json, line 2: this is not valid JSON": {"c/a": "1", "c/b.json": "{\n,}"},
 		`give the same key, "app/db/host"`:       {"c/db.yaml": "host: a", "c/db/host": "b"},
@@ -78,8 +79,17 @@ func TestBadFoldersAreRefused(t *testing.T) {
 		"a.yaml, line 2: the source has more than 64 MB": {"c/a.yaml": "a: &a " +
 			strings.Repeat("x", 100_000) + "\nb: [" + strings.Repeat("*a,", 1000) + "]"},
 	} {
-		_, err := readSource(t.Context(), filepath.Join(folderOf(t, files), "c"), "app/", true)
+		_, _, err := readSource(t.Context(), filepath.Join(folderOf(t, files), "c"), "app/", true)
 		require.Error(t, err, want)
 		require.Regexp(t, want, err.Error())
 	}
+}
+
+// The limit stands for any error of a listing, because permissions do not stop root.
+func TestAFolderThatCannotBeListedIsNotTakenForEmpty(t *testing.T) {
+	r := &sourceReader{path: folderOf(t, map[string]string{"sub/a": "1"}),
+		fileBytes: maxSourceBytes - entryBytes}
+	err := r.readFolder(t.Context())
+	require.ErrorIs(t, err, errTooLarge)
+	require.ErrorContains(t, err, "sub: ")
 }
