@@ -407,6 +407,14 @@ func (t *loadTable) pages() {
 	add("PUT /v2/auth/roles/", "r",
 		repeated(`{"role":"r","grant":{"kv":{"read":[`, `"",`, `""]}}}`, 1e6), refused)
 	add("PUT "+access.LogLevelPath, "", repeated(`{"Level":"`, "<", `"}`, 1e6), refused)
+	long := func() []byte { return t.long }
+	add("GET /kv/", "value/00", none, outcome{})
+	add("GET /kv/", "value/?list", none, outcome{})
+	add("GET /kv/", "small/?list", none, outcome{})
+	add("HEAD /kv/", "value/00", none, outcome{})
+	add("PUT /kv/", "value/00", long, outcome{anonymous: true, must: "^401" + closed})
+	add("PUT /kv/", "value/00", long, outcome{spoils: true})
+	add("DELETE /kv/", string(t.long[:60_000]), none, refused)
 	add("GET /v2/keys/", "long", none, outcome{})
 	add("GET /v2/keys/", "long?wait=true&waitIndex=1", none, outcome{})
 	add("HEAD /v2/keys/", "long", none, outcome{})
