@@ -16,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 )
 
 // maxPageBytes bounds a page of more than one key.
@@ -75,9 +76,11 @@ func (x *exchange) serveList() error {
 	}
 }
 
+// isTooLarge reports whether a page was too large for its bound, or for the member's memory.
 func isTooLarge(err error) bool {
 	s := status.Convert(err)
-	return s.Code() == codes.ResourceExhausted && strings.Contains(s.Message(), "larger than max")
+	return says(err, mvcc.ErrTooLarge) ||
+		s.Code() == codes.ResourceExhausted && strings.Contains(s.Message(), "larger than max")
 }
 
 // awaitListChange waits for a change after the client's list. If none comes, it responds.
