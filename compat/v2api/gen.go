@@ -333,7 +333,7 @@ func (g *generator) place(q *request, ps []param) {
 	for i, p := range query {
 		query[i].value = p.value[:min(len(p.value), 16<<10)]
 		if p.name == "ttl" && (p.value == "1" || p.value == "7") {
-			query[i].value += "000000" // the two servers would let the key expire at different times
+			query[i].value += "000000" // or the key expires at different times on the two servers
 		}
 	}
 	text, body := encode(query), encode(form)
