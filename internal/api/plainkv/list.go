@@ -79,8 +79,8 @@ func (x *exchange) serveList() error {
 // isTooLarge reports whether a page was too large for its bound, or for the member's memory.
 func isTooLarge(err error) bool {
 	s := status.Convert(err)
-	return says(err, mvcc.ErrTooLarge) ||
-		s.Code() == codes.ResourceExhausted && strings.Contains(s.Message(), "larger than max")
+	return s.Code() == codes.ResourceExhausted &&
+		(strings.Contains(s.Message(), "larger than max") || says(err, mvcc.ErrTooLarge))
 }
 
 // awaitListChange waits for a change after the client's list. If none comes, it responds.

@@ -27,14 +27,15 @@ const exitDrift = 6
 // apply is one run of the command.
 type apply struct {
 	*command.App
-	path, prefix string
-	expand       bool
-	prune        bool
-	parts        bool
-	values       bool
-	exitCode     bool
-	yes          bool
-	previewed    string
+	path      string
+	prefix    string
+	expand    bool
+	prune     bool
+	parts     bool
+	values    bool
+	exitCode  bool
+	yes       bool
+	previewed string
 
 	flags      string // for a command that repeats this one
 	connection string // the part of them that undo takes

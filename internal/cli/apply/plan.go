@@ -54,7 +54,9 @@ type plan struct {
 	counts [actions]int64
 	// These digests tell whether a later plan is the same. Keys with a lease come and go, so they
 	// do not count.
-	prefixSum, keySum, valueSum hash.Hash
+	prefixSum hash.Hash
+	keySum    hash.Hash
+	valueSum  hash.Hash
 }
 
 // newPlan compares the files with the keys of a prefix. show gets each key that the plan writes.

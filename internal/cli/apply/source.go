@@ -30,9 +30,10 @@ const (
 
 // entry is a key as the files want it.
 type entry struct {
-	key, value string
-	file       string // as the user would name it
-	line       int    // 0 if the key is the whole file
+	key   string
+	value string
+	file  string // as the user would name it
+	line  int    // 0 if the key is the whole file
 }
 
 func (e entry) origin() string {
@@ -62,14 +63,16 @@ func (s source) isBlank() bool {
 
 // sourceReader makes a source.
 type sourceReader struct {
-	path, prefix string
-	expand       bool
+	path   string
+	prefix string
+	expand bool
 
-	root                *os.Root // of a folder
-	realRoot            string   // its absolute path, without links
-	entries             source
-	gaps                []gap
-	fileBytes, keyBytes int
+	root      *os.Root // of a folder
+	realRoot  string   // its absolute path, without links
+	entries   source
+	gaps      []gap
+	fileBytes int
+	keyBytes  int
 }
 
 func readSource(ctx context.Context, path, prefix string, expand bool) (source, []gap, error) {

@@ -16,8 +16,9 @@ import (
 
 // folder is the target that has a file for each key of a prefix.
 type folder struct {
-	app         *command.App
-	prefix, dir string
+	app    *command.App
+	prefix string
+	dir    string
 
 	lock    *folderLock       // nil before the first round
 	record  *record           // nil before the first round

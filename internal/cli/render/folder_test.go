@@ -145,7 +145,7 @@ func TestWrongArguments(t *testing.T) {
 		"render app":                      "name a prefix and a folder",
 		"render app ''":                   "name a prefix and a folder",
 		"render app x --confdir y":        "not both",
-		"render app s3://bucket":          "no URL",
+		"render app ftp://host":           "no URL",
 		"render --confdir " + t.TempDir(): "Name the folder that has conf.d",
 	} {
 		words := strings.Split(strings.ReplaceAll(line, "''", ""), " ")

@@ -17,7 +17,10 @@ import (
 const parallelCalls = 16
 
 // span is the keys from one key up to another, which is not included. An empty to means no end.
-type span struct{ from, to string }
+type span struct {
+	from string
+	to   string
+}
 
 func prefixSpan(prefix string) span {
 	end := client.GetPrefixRangeEnd(prefix)

@@ -42,8 +42,9 @@ func (wholeDisk) Remove(name string) error              { return os.Remove(name)
 
 // access says who may use a file.
 type access struct {
-	mode     fs.FileMode
-	uid, gid int // -1 for those that a new file gets
+	mode fs.FileMode
+	uid  int // -1 for those that a new file gets
+	gid  int // as uid
 }
 
 var private = access{mode: 0o600, uid: -1, gid: -1}
@@ -85,10 +86,11 @@ func (o *oldFile) has(d disk, name string, content []byte) bool {
 
 // staged is the next content of a file, synced, in a hidden file beside it.
 type staged struct {
-	disk       disk
-	name, dest string
-	content    []byte
-	access     access // which the file has got: only root can give a file away
+	disk    disk
+	name    string
+	dest    string
+	content []byte
+	access  access // which the file has got: only root can give a file away
 }
 
 // stage puts the tag into the name of the file, for removeAbandoned.

@@ -133,8 +133,9 @@ func textOf(file []byte) ([]byte, error) {
 
 // lineCounter finds the lines of offsets that do not fall.
 type lineCounter struct {
-	text           []byte
-	offset, breaks int
+	text   []byte
+	offset int
+	breaks int
 }
 
 func (c *lineCounter) lineAt(offset int) int {

@@ -130,8 +130,8 @@ func (w *yamlWalk) visit(n *yaml.Node) (*yaml.Node, error) {
 		n = n.Alias
 	}
 	if !slices.Contains(standardTags, n.Tag) { // only the program that reads the file knows others
-		return nil, fmt.Errorf("line %d: a key cannot hold a tag. Put quotes around a value that "+
-			"begins with !", n.Line)
+		return nil, fmt.Errorf("line %d: a key cannot hold a tag. If the value begins with !, "+
+			"put quotes around it", n.Line)
 	}
 	return n, nil
 }

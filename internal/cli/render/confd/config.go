@@ -27,7 +27,8 @@ type Resource struct {
 	Dest      string       // of the file that it makes
 	Keys      []string     // with the prefix
 	Mode      *fs.FileMode // nil if the file keeps its mode
-	UID, GID  int
+	UID       int
+	GID       int
 	ReloadCmd string
 
 	src     string
@@ -104,11 +105,15 @@ func resourcePaths(dir string) (paths []string, err error) {
 func loadResource(file, templates string, s settings) (*Resource, error) {
 	var parsed struct {
 		Template struct {
-			Src, Dest, Prefix, Mode string
-			Keys                    []string
-			UID, GID                int
-			CheckCmd                string `toml:"check_cmd"`
-			ReloadCmd               string `toml:"reload_cmd"`
+			Src       string
+			Dest      string
+			Prefix    string
+			Mode      string
+			Keys      []string
+			UID       int
+			GID       int
+			CheckCmd  string `toml:"check_cmd"`
+			ReloadCmd string `toml:"reload_cmd"`
 		}
 	}
 	t := &parsed.Template

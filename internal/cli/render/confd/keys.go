@@ -12,7 +12,10 @@ import (
 )
 
 // Pair is a key with its value, as templates see it.
-type Pair struct{ Key, Value string }
+type Pair struct {
+	Key   string
+	Value string
+}
 
 // Pairs is the result of gets.
 type Pairs []Pair

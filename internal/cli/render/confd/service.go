@@ -14,10 +14,11 @@ import (
 
 // Instance is an element of the result of the function service.
 type Instance struct {
-	Address    string   // the first address; HOST:PORT also if the layout has a URL
-	Host, Port string   // of Address; empty if it has another form, such as that of a Unix socket
-	Addresses  []string // as the instance has registered them
-	Metadata   map[string]string
+	Address   string   // the first address; HOST:PORT also if the layout has a URL
+	Host      string   // of Address; empty if it has another form, such as that of a Unix socket
+	Port      string   // as Host
+	Addresses []string // as the instance has registered them
+	Metadata  map[string]string
 
 	revision int64
 }
