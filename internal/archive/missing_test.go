@@ -55,6 +55,23 @@ func TestAMemberWaitsForAnArchiveThatIsNotMounted(t *testing.T) {
 	})
 }
 
+func TestAMemberRemembersTheArchiveThatItSawAtItsStop(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(3)
+		m.Stop()
+		follower := w.newMember(m.log, 2)
+		follower.journal = filepath.Join(t.TempDir(), "journal")
+		follower.leaderless.Store(true)
+		follower.start(false).Stop()
+
+		w.Store = newWorld(t).Store
+		follower.leaderless.Store(false)
+		follower.start(true).work(5)
+		w.requireWaiting(follower)
+	})
+}
+
 func TestAnUnmountBelowARunningLeader(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		dir := filepath.Join(t.TempDir(), "archive")

@@ -138,12 +138,7 @@ func (s *Shipper) keepTimes(ctx context.Context) {
 			continue
 		}
 		s.moments.note(s.Member)
-		s.mu.Lock()
-		archived, restorable := s.archived, s.restorable
-		s.mu.Unlock()
-		s.moments.forget(archived, s.Keep)
-		s.journal.remember(*s.sighting.Load())
-		err := s.journal.save(&s.moments, archived, restorable)
+		err := s.saveJournal()
 		if err != nil && !warned {
 			s.Logger.Warn("failed to save the times of writes for the archive", "error", err.Error())
 		}
@@ -151,10 +146,27 @@ func (s *Shipper) keepTimes(ctx context.Context) {
 	}
 }
 
+// saveJournal is for keepTimes, and for Stop when that has ended.
+func (s *Shipper) saveJournal() error {
+	s.mu.Lock()
+	archived, restorable := s.archived, s.restorable
+	s.mu.Unlock()
+	s.moments.forget(archived, s.Keep)
+	s.journal.remember(*s.sighting.Load())
+	return s.journal.save(&s.moments, archived, restorable)
+}
+
 // Stop ships what is left, for a few seconds at most. The member must still run.
 func (s *Shipper) Stop() {
 	s.cancel()
 	s.running.Wait()
+	if *s.sighting.Load() == s.journal.seen {
+		return
+	}
+	// The last shipment has found a timeline, or the member has had no leader since it did.
+	if err := s.saveJournal(); err != nil {
+		s.Logger.Warn("failed to save the timeline of the archive", "error", err.Error())
+	}
 }
 
 func (s *Shipper) run(ctx context.Context) {

@@ -101,6 +101,8 @@ type member struct {
 	leads    atomic.Bool
 	offset   atomic.Int64  // of its wall clock
 	gone     atomic.Uint64 // the member has no entries up to this one
+
+	leaderless atomic.Bool
 }
 
 func (w *world) newMember(log *raftLog, minTTL int64) *member {
@@ -139,7 +141,7 @@ func (m *member) clock() time.Time { return time.Now().Add(time.Duration(m.offse
 
 func (m *member) setClock(offset time.Duration) { m.offset.Store(int64(offset)) }
 
-func (m *member) HasLeader() bool { return true }
+func (m *member) HasLeader() bool { return !m.leaderless.Load() }
 
 func (m *member) History() *history.History {
 	m.log.Lock()
