@@ -32,8 +32,9 @@ fi
 
 step "three members"
 # Only m3 asks clients for a certificate. Playwright shows one through a proxy of its own, which is slow.
+# Its clients have the CA of the members, so only an allowed name lets a spare prove that it is none of them.
 secure=(--peer-cert-file "$dir/server.pem" --peer-key-file "$dir/server-key.pem" --peer-client-cert-auth
-	--peer-trusted-ca-file "$dir/ca.pem" --cluster-name prod-eu --cluster-color blue
+	--peer-trusted-ca-file "$dir/ca.pem" --peer-cert-allowed-hostname 127.0.0.1 --cluster-name prod-eu --cluster-color blue
 	--bcrypt-cost 4 --auth-token-ttl 3600 --election-timeout 3000)
 days=6 issue ending /O=cairn "subjectAltName=IP:127.0.0.1" "extendedKeyUsage=serverAuth,clientAuth"
 issue ann /CN=ann "extendedKeyUsage=clientAuth"
