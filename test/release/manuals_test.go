@@ -30,6 +30,13 @@ var manualAmendments = map[string][]manualAmendment{
 		// A recovery raises the revision, and so has no such warning.
 		{"guide/recovery.md", "   Warning: the revision may go back, which misleads Kubernetes " +
 			"and fencing tokens: see docs/guide/recovery.md.\n", ""},
+		// A restore raises it, too, and says so in the place of its advice.
+		{"guide/damaged-data.md", " If clients may know a later revision, restore again with " +
+			"--bump-revision and --mark-compacted.", ""},
+		{"guide/damaged-data.md", "number of keys: 1. The data come", "number of keys: 1. " +
+			"The first start raises the revision, and compacts the history.\n   The data come"},
+		// cairn creates no path with a comment.
+		{"secure_test.go", `\$a #dir" --local`, `\$a #1dir" --local`},
 		// The preview prints a command with --revisions.
 		{"guide/undo.md", "   Left alone: 1 changed since (--changed resets them).\n" +
 			"   Nothing was written. To do it: cairn undo app/ --at rev:3 --yes\n", "   ...\n"},
