@@ -32,6 +32,10 @@ export class CallError extends Error {
   get unreachable() {
     return this.code === 14;
   }
+  /** No answer tells what became of the request: a change may have been made. */
+  get unanswered() {
+    return this.unreachable || this.timedOut;
+  }
 }
 
 const tokenName = "cairn-token";

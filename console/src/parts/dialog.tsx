@@ -13,20 +13,35 @@ interface DialogProps {
   children: ComponentChildren;
 }
 
-export function Dialog({ title, wide, changes, onClose, children }: DialogProps) {
-  const box = useRef<HTMLDialogElement>(null);
+/** useModal returns the attributes of a dialog element that stays open for as long as it is drawn. */
+export function useModal(onEscape: () => void) {
+  const ref = useRef<HTMLDialogElement>(null);
   // Before the next key arrives: it is meant for the dialog.
   useLayoutEffect(() => {
-    const d = box.current!;
+    const d = ref.current!;
+    // A browser closes a dialog at the second request, whatever the page says.
+    const reopen = () => d.isConnected && !d.open && d.showModal();
     d.showModal();
-    return () => d.close();
+    d.addEventListener("close", reopen);
+    return () => {
+      d.removeEventListener("close", reopen);
+      d.close();
+    };
   }, []);
-  const cancel = (e: Event) => {
+  const onCancel = (e: Event) => {
+    if (e.target !== ref.current) return; // a chooser of files sends this event, too
     e.preventDefault();
-    onClose();
+    onEscape();
   };
+  const onKeyDown = (e: KeyboardEvent) => {
+    if (e.key === "Escape") e.stopPropagation(); // what lies below the dialog stays open
+  };
+  return { ref, onCancel, onKeyDown };
+}
+
+export function Dialog({ title, wide, changes, onClose, children }: DialogProps) {
   return (
-    <dialog ref={box} class={wide ? "wide" : ""} aria-label={title} onCancel={cancel}>
+    <dialog {...useModal(onClose)} class={wide ? "wide" : ""} aria-label={title}>
       <header>
         <h2>{title}</h2>
         {changes && <span class={`cluster ${clusterColor.value}`}>{clusterName.value}</span>}
@@ -57,7 +72,26 @@ export function ask(title: string, text: ComponentChildren, verb: string, bad = 
   });
 }
 
+/**
+ * The first click of a double click may open or close a dialog. The second one must not press the button that has
+ * come under the pointer, or the same one again.
+ */
+function dropSecondClicks(): () => void {
+  let beganInDialog = false;
+  const listen = (e: MouseEvent) => {
+    const inDialog = (e.target as Element).closest("dialog button, form button") !== null;
+    if (e.detail <= 1) beganInDialog = inDialog;
+    else if (beganInDialog || inDialog) {
+      e.preventDefault();
+      e.stopPropagation();
+    }
+  };
+  addEventListener("click", listen, true);
+  return () => removeEventListener("click", listen, true);
+}
+
 export function Questions() {
+  useLayoutEffect(dropSecondClicks, []);
   const q = question.value;
   if (!q) return null;
   const end = (yes: boolean) => {

@@ -80,6 +80,7 @@ export const en = {
   denied: "You may not see or do this. A user with the role root can allow it.",
   unreachable: "The member does not answer.",
   unknownCall: "This member does not know the call. Its version may be older.",
+  answerLost: (reason: string) => `No answer came (${reason}). The change may have been made. Try again.`,
   tryAgain: "Try again",
   memberGone: (name: string, seconds: number) =>
     `${name || "The member"} does not answer${seconds > 0 ? ` for ${seconds} s` : ""}. The page shows the last data.`,

@@ -80,6 +80,7 @@ export const zh: Texts = {
   denied: "没有权限。请联系拥有 root 角色的用户授权。",
   unreachable: "该成员没有响应。",
   unknownCall: "该成员不支持此调用，版本可能较旧。",
+  answerLost: (reason: string) => `没有收到应答（${reason}）。修改可能已经生效。请重试。`,
   tryAgain: "重试",
   memberGone: (name, seconds) =>
     `${name || "该成员"}${seconds > 0 ? `已 ${seconds} 秒` : ""}没有响应，当前显示的是最后一次的数据。`,

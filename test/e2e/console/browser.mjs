@@ -50,7 +50,10 @@ export async function open(hash = "", { member = members[0], signedIn = true, ce
     console.error(e.stack); // a test that waits for this page in vain does not reach noErrors
     errors.push(e.stack);
   });
-  page.on("dialog", (d) => errors.push(`a script of a key or value ran: ${d.message()}`));
+  page.on("dialog", (d) => {
+    if (d.type() === "beforeunload") return d.accept(); // a form has text that is not saved
+    errors.push(`a script of a key or value ran: ${d.message()}`);
+  });
   page.on("console", (m) => {
     // The browser reports each answer that is an error. The page shows what they mean.
     if (["error", "warning"].includes(m.type()) && !m.text().startsWith("Failed to load resource")) errors.push(m.text());

@@ -1,0 +1,247 @@
+// The one way to build a form. A form owns what was typed: a poll, a refusal or a double click loses nothing and
+// sends nothing twice. Each form and each filter has a name, and a row in test/e2e/console/forms.test.mjs.
+import type { ComponentChildren, InputHTMLAttributes } from "preact";
+import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { CallError } from "../api.ts";
+import { type Bytes, show, typed } from "../bytes.ts";
+import { t } from "../texts/texts.ts";
+import { Dialog, tellError } from "./dialog.tsx";
+
+type Texts = Record<string, string>;
+
+export interface FormState<V extends Texts> {
+  name: string;
+  values: V;
+  set: (changes: Partial<V>) => void;
+  /** The user has changed a field since the form was opened. */
+  changed: boolean;
+  busy: boolean;
+  error: string;
+  /** submit sends the values, or runs another action of the form by the same rules. */
+  submit: (action?: Send<V>) => Promise<void>;
+}
+
+/**
+ * Send throws an Error to refuse the values: the form shows its message. `unanswered` has the values of the earlier
+ * attempts that got no answer. They may have had their effect.
+ */
+type Send<V> = (values: V, unanswered: V[]) => unknown;
+
+/** useForm reads `first` once, so that newer data of a poll cannot replace what the user has typed. */
+export function useForm<V extends Texts>(name: string, first: V, send: Send<V>): FormState<V> {
+  // Two events can arrive before the page is drawn again, so the state is not that of the last drawing.
+  const [now] = useState({ first, values: first, busy: false, error: "", unanswered: [] as V[], open: true });
+  const [, draw] = useState({});
+  const update = (changes: Partial<typeof now>) => draw({ ...Object.assign(now, changes) });
+  useLayoutEffect(() => () => void (now.open = false), []);
+
+  const submit = async (action = send) => {
+    if (now.busy) return;
+    const { values } = now;
+    update({ busy: true, error: "" });
+    try {
+      await action(values, now.unanswered);
+    } catch (e) {
+      const lost = e instanceof CallError && e.unanswered;
+      if (lost) now.unanswered = [...now.unanswered, values];
+      now.error = lost ? t.answerLost(e.message) : e instanceof CallError && e.denied ? t.denied : (e as Error).message;
+      if (!now.open) tellError(new Error(now.error));
+    }
+    update({ busy: false });
+  };
+  return {
+    name,
+    values: now.values,
+    set: (changes) => update({ values: { ...now.values, ...changes } }),
+    changed: Object.keys(now.first).some((field) => now.values[field] !== now.first[field]),
+    busy: now.busy,
+    error: now.error,
+    submit,
+  };
+}
+
+/** useUnsaved lets the browser ask before a reload drops what was typed. */
+export function useUnsaved(unsaved: boolean): void {
+  useLayoutEffect(() => {
+    if (!unsaved) return;
+    const ask = (e: Event) => e.preventDefault();
+    addEventListener("beforeunload", ask);
+    return () => removeEventListener("beforeunload", ask);
+  }, [unsaved]);
+}
+
+interface FormProps<V extends Texts> {
+  of: FormState<V>;
+  /** The buttons. They stand below the reason of a refusal. */
+  footer?: ComponentChildren;
+  children?: ComponentChildren;
+}
+
+export function Form<V extends Texts>({ of, footer, children }: FormProps<V>) {
+  const submit = (e: SubmitEvent) => {
+    e.preventDefault();
+    of.submit();
+  };
+  return (
+    <form data-form={of.name} aria-busy={of.busy} onSubmit={submit}>
+      {children}
+      {of.error && (
+        <p class="bad refusal" role="alert">
+          {of.error}
+        </p>
+      )}
+      {footer}
+    </form>
+  );
+}
+
+interface SubmitProps<V extends Texts> {
+  of: FormState<V>;
+  bad?: boolean; // it destroys something
+  disabled?: boolean;
+}
+
+export function Submit<V extends Texts>(p: SubmitProps<V> & { children: ComponentChildren }) {
+  return (
+    <button type="submit" class={p.bad ? "main bad" : "main"} disabled={p.of.busy || p.disabled}>
+      {p.children}
+    </button>
+  );
+}
+
+interface FormDialogProps<V extends Texts> extends SubmitProps<V> {
+  title: string;
+  verb: string;
+  onClose: () => void;
+  children?: ComponentChildren;
+}
+
+/** FormDialog is a form that changes the cluster. Its Send closes it. */
+export function FormDialog<V extends Texts>({ title, verb, onClose, children, ...submit }: FormDialogProps<V>) {
+  useUnsaved(submit.of.changed);
+  const footer = (
+    <footer>
+      <button type="button" onClick={onClose}>
+        {t.cancel}
+      </button>
+      <Submit {...submit}>{verb}</Submit>
+    </footer>
+  );
+  return (
+    <Dialog title={title} changes onClose={onClose}>
+      <Form of={submit.of} footer={footer}>
+        {children}
+      </Form>
+    </Dialog>
+  );
+}
+
+interface FieldProps<V extends Texts> {
+  of: FormState<V>;
+  name: keyof V & string;
+  label: string;
+}
+
+interface InputProps
+  extends Pick<
+    InputHTMLAttributes<HTMLInputElement>,
+    "class" | "required" | "autofocus" | "autocomplete" | "placeholder" | "pattern" | "min" | "max" | "step"
+  > {
+  type?: "text" | "password" | "number" | "url";
+}
+
+export function Field<V extends Texts>(p: FieldProps<V> & InputProps & { hint?: ComponentChildren }) {
+  const { of, name, label, hint, ...input } = p;
+  const hintID = useId();
+  return (
+    <div class="field">
+      <label>
+        {label}
+        <input
+          autocomplete="off"
+          autocapitalize="off"
+          spellcheck={false}
+          {...(input as object)}
+          name={name}
+          value={of.values[name]}
+          readOnly={of.busy}
+          aria-describedby={hint ? hintID : undefined}
+          onInput={(e) => of.set({ [name]: e.currentTarget.value } as Partial<V>)}
+        />
+      </label>
+      {hint && (
+        <p id={hintID} class="quiet">
+          {hint}
+        </p>
+      )}
+    </div>
+  );
+}
+
+export function Select<V extends Texts>(p: FieldProps<V> & { options: [value: string, name: string][] }) {
+  const { of, name, label, options } = p;
+  return (
+    <label>
+      {label}
+      <select
+        name={name}
+        value={of.values[name]}
+        disabled={of.busy}
+        onInput={(e) => of.set({ [name]: e.currentTarget.value } as Partial<V>)}
+      >
+        {options.map(([value, text]) => (
+          <option key={value} value={value}>
+            {text}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+const typingPause = 200; // milliseconds
+
+interface FilterProps extends InputProps {
+  name: string;
+  label: string;
+  value: Bytes;
+  onChange: (value: Bytes) => void;
+  "data-key"?: string;
+}
+
+/** Filter is a field without a button: the view follows it after a pause. It reads escapes such as \x00. */
+export function Filter({ name, label, value, onChange, ...input }: FilterProps) {
+  const [now] = useState({ text: show(value), value, timer: 0 });
+  const [, draw] = useState({});
+  const latest = useRef(onChange);
+  latest.current = onChange;
+  if (value !== now.value) {
+    // A link or "back" has changed the view.
+    clearTimeout(now.timer);
+    Object.assign(now, { text: show(value), value });
+  }
+  useEffect(() => () => clearTimeout(now.timer), []);
+  const apply = () => {
+    clearTimeout(now.timer);
+    if (typed(now.text) === now.value) return;
+    now.value = typed(now.text);
+    latest.current(now.value);
+  };
+  const take = (text: string) => {
+    clearTimeout(now.timer);
+    draw({ ...Object.assign(now, { text, timer: window.setTimeout(apply, typingPause) }) });
+  };
+  return (
+    <input
+      autocomplete="off"
+      autocapitalize="off"
+      spellcheck={false}
+      {...(input as object)}
+      data-form={name}
+      aria-label={label}
+      value={now.text}
+      onInput={(e) => take(e.currentTarget.value)}
+      onKeyDown={(e) => e.key === "Enter" && apply()}
+    />
+  );
+}
