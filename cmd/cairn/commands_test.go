@@ -105,3 +105,21 @@ func TestMistakesGetASuggestion(t *testing.T) {
 		require.Empty(t, closest(word, commandNames(newCommandTree().root)))
 	}
 }
+
+// A command that commandGroups does not name would still run, but only after all others are built.
+func TestACommandBuildsOnlyItsPartOfTheTree(t *testing.T) {
+	all := newCommandTree()
+	for _, c := range all.root.Commands() {
+		part := treeWith(c.Name())
+		own := part.find(c.Name())
+		require.Equal(t, c.UsageString(), own.UsageString())
+		require.Equal(t, all.runners[c] == nil, part.runners[own] == nil, c.Name())
+		describesAll := c.Name() == "help" || c.Name() == "man"
+		require.Equal(t, describesAll, part.find("man") != nil, c.Name())
+	}
+	for _, group := range commandGroups() {
+		for _, name := range group.names {
+			require.NotNil(t, all.find(name), name)
+		}
+	}
+}

@@ -17,6 +17,7 @@ import (
 // runEtcdctl runs the command line of the API that ETCDCTL_API names. Programs that commands start
 // do not see the variable. If name stands for a single command, short has that command.
 func runEtcdctl(name string, args []string, short ...string) int {
+	postponeFirstCollection()
 	p := etcdctlProgram(name, args, short)
 	if err := os.Unsetenv("ETCDCTL_API"); err != nil {
 		panic(err) // it has a name

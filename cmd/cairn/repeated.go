@@ -17,8 +17,8 @@ var etcdTools = []string{"start", "gateway", "grpc-proxy", "ctl", "ctl2", "utl",
 
 // warnOfRepeatedFlags names each flag whose later value replaces another one. That is no error,
 // because scripts override their defaults in this way.
-func warnOfRepeatedFlags(args []string, stderr io.Writer) {
-	c, rest, err := newCommandTree().root.Find(args)
+func (t *commandTree) warnOfRepeatedFlags(args []string, stderr io.Writer) {
+	c, rest, err := t.root.Find(args)
 	if err != nil || slices.Contains(etcdTools, args[0]) {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 func TestNoRepeatedFlagIsDroppedSilently(t *testing.T) {
 	warning := func(args ...string) string {
 		var out strings.Builder
-		warnOfRepeatedFlags(args, &out)
+		treeWith(args[0]).warnOfRepeatedFlags(args, &out)
 		return out.String()
 	}
 	var visit func(c *cobra.Command, path []string)

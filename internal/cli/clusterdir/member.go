@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -23,13 +24,17 @@ type Member struct {
 var (
 	// A name becomes a folder and a common name, which has at most 64 characters. checkName
 	// counts them: a count in the expression would cost each process 2.5 MB.
-	validName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN_.@-]*$`)
+	validName = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^[\pL\pN][\pL\pM\pN_.@-]*$`)
+	})
 	// The last label has a letter, so that a mistyped IP address is no host name.
-	validHost = regexp.MustCompile(`^(\w[\w-]{0,62}\.)*(\w[\w-]*)?[a-z][\w-]*$`)
+	validHost = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(\w[\w-]{0,62}\.)*(\w[\w-]*)?[a-z][\w-]*$`)
+	})
 )
 
 func checkName(name string, reserved ...string) error {
-	if !validName.MatchString(name) || utf8.RuneCountInString(name) > 64 {
+	if !validName().MatchString(name) || utf8.RuneCountInString(name) > 64 {
 		return fmt.Errorf("invalid name %q: use up to 64 letters, digits and _.@-, "+
 			"and begin with a letter or digit", name)
 	}
@@ -50,7 +55,7 @@ func ParseMember(text string) (Member, error) {
 		m.Host = host // without brackets
 	}
 	m.Host = strings.TrimSuffix(strings.ToLower(m.Host), ".")
-	valid := validHost.MatchString(m.Host)
+	valid := validHost().MatchString(m.Host)
 	if ip, err := netip.ParseAddr(m.Host); err == nil {
 		ip = ip.Unmap()
 		m.Host, valid = ip.String(), !ip.IsUnspecified() && !ip.IsMulticast() && ip.Zone() == ""

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -19,21 +20,24 @@ const maxVariableBytes = 128<<10 - 1
 
 // choosesCode matches the variables with which a loader, a shell or a runtime finds code to run.
 // Whoever may write a setting must not get the machine with it.
-var choosesCode = regexp.MustCompile(`^(` + strings.Join([]string{
-	`PATH|HOME|SHELL|XDG_(CONFIG|DATA)_(HOME|DIRS)|EDITOR|VISUAL|PAGER|BROWSER|LESS(OPEN|CLOSE)`,
-	`LD_.*|DYLD_.*|LIBPATH|GCONV_PATH|GLIBC_TUNABLES|LOCPATH|NLSPATH`,
-	`OPENSSL_(CONF|CONF_INCLUDE|ENGINES|MODULES)`,
-	// ENV is a usual name of a setting, and only an interactive shell runs its file.
-	`BASH_ENV|BASH_FUNC_.*|BASHOPTS|SHELLOPTS|CDPATH|FPATH|PROMPT_COMMAND|PS4|ZDOTDIR`,
-	`PYTHON(PATH|HOME|STARTUP|USERBASE|WARNINGS|BREAKPOINT|INSPECT|EXECUTABLE|PLATLIBDIR)`,
-	`PYTHONPYCACHEPREFIX|NODE_(OPTIONS|PATH|REPL_EXTERNAL_MODULE)|NPM_CONFIG_.*|BUN_OPTIONS`,
-	`PERL5?LIB|PERL5(OPT|DB)|RUBY(OPT|LIB|PATH)|GEM_(HOME|PATH)|BUNDLE_(GEMFILE|PATH)`,
-	`CLASSPATH|JAVA_(HOME|OPTS|OPTIONS|TOOL_OPTIONS)|_JAVA_OPTIONS|JDK_JAVA_OPTIONS|CATALINA_OPTS`,
-	`PHPRC|PHP_INI_SCAN_DIR|LUA_(INIT|C?PATH).*|ERL_([AZ]?FLAGS|LIBS)|ELIXIR_ERL_OPTIONS`,
-	`DOTNET_(STARTUP_HOOKS|ADDITIONAL_DEPS|ROOT.*)|(CORECLR|COR|DOTNET)_PROFILER.*`,
-	`GIT_(SSH|SSH_COMMAND|EXEC_PATH|ASKPASS|EDITOR|PAGER|EXTERNAL_DIFF|PROXY_COMMAND|CONFIG.*)`,
-	`SSH_ASKPASS|COMSPEC|PATHEXT|PSMODULEPATH|SYSTEMROOT`,
-}, "|") + `)$`)
+var choosesCode = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(` + strings.Join([]string{
+		`PATH|HOME|SHELL|XDG_(CONFIG|DATA)_(HOME|DIRS)|EDITOR|VISUAL|PAGER|BROWSER|LESS(OPEN|CLOSE)`,
+		`LD_.*|DYLD_.*|LIBPATH|GCONV_PATH|GLIBC_TUNABLES|LOCPATH|NLSPATH`,
+		`OPENSSL_(CONF|CONF_INCLUDE|ENGINES|MODULES)`,
+		// ENV is a usual name of a setting, and only an interactive shell runs its file.
+		`BASH_ENV|BASH_FUNC_.*|BASHOPTS|SHELLOPTS|CDPATH|FPATH|PROMPT_COMMAND|PS4|ZDOTDIR`,
+		`PYTHON(PATH|HOME|STARTUP|USERBASE|WARNINGS|BREAKPOINT|INSPECT|EXECUTABLE|PLATLIBDIR)`,
+		`PYTHONPYCACHEPREFIX|NODE_(OPTIONS|PATH|REPL_EXTERNAL_MODULE)|NPM_CONFIG_.*|BUN_OPTIONS`,
+		`PERL5?LIB|PERL5(OPT|DB)|RUBY(OPT|LIB|PATH)|GEM_(HOME|PATH)|BUNDLE_(GEMFILE|PATH)`,
+		`CLASSPATH|JAVA_(HOME|OPTS|OPTIONS|TOOL_OPTIONS)|_JAVA_OPTIONS|JDK_JAVA_OPTIONS`,
+		`CATALINA_OPTS`,
+		`PHPRC|PHP_INI_SCAN_DIR|LUA_(INIT|C?PATH).*|ERL_([AZ]?FLAGS|LIBS)|ELIXIR_ERL_OPTIONS`,
+		`DOTNET_(STARTUP_HOOKS|ADDITIONAL_DEPS|ROOT.*)|(CORECLR|COR|DOTNET)_PROFILER.*`,
+		`GIT_(SSH|SSH_COMMAND|EXEC_PATH|ASKPASS|EDITOR|PAGER|EXTERNAL_DIFF|PROXY_COMMAND|CONFIG.*)`,
+		`SSH_ASKPASS|COMSPEC|PATHEXT|PSMODULEPATH|SYSTEMROOT`,
+	}, "|") + `)$`)
+})
 
 // layer has the keys below one prefix.
 type layer struct {
@@ -56,7 +60,7 @@ func checkSetting(setting, name string, value []byte) error {
 	switch {
 	case setting == "" || !utf8.ValidString(setting):
 		return errors.New("gives no name of a variable: rename it")
-	case choosesCode.MatchString(name):
+	case choosesCode().MatchString(name):
 		return fmt.Errorf("would set %s, which chooses the code that a process runs: rename or "+
 			"delete the key, and set that variable where you start the program", name)
 	case slices.Contains(value, 0):

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
@@ -89,15 +90,17 @@ func (w writer) addsNothingTo(old writer) bool {
 }
 
 // sharedManager matches the names that people have, too: those of tools and of client libraries.
-var sharedManager = regexp.MustCompile(
-	`^(kubectl.*|oc|helm|curl|Mozilla|Go-http-client|OpenAPI-Generator|unknown|)$`)
+var sharedManager = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(
+		`^(kubectl.*|oc|helm|curl|Mozilla|Go-http-client|OpenAPI-Generator|unknown|)$`)
+})
 
 // operatorsAmong returns the managers that report the status of an object, or have given it its
 // controller.
 func operatorsAmong(writers []writer, controlled bool) (managers []string) {
 	for _, w := range writers {
 		operates := w.subresource == "status" || (controlled && w.setsOwner)
-		if operates && !sharedManager.MatchString(w.manager) {
+		if operates && !sharedManager().MatchString(w.manager) {
 			managers = append(managers, w.manager)
 		}
 	}
@@ -205,10 +208,13 @@ func dropAssigned(k kube.Key, o manifest.Object) {
 	spec["taints"] = slices.DeleteFunc(append([]any{}, taints...), func(taint any) bool {
 		fields, _ := taint.(map[string]any)
 		key, _ := fields["key"].(string)
-		return ownTaint.MatchString(key)
+		return ownTaint().MatchString(key)
 	})
 }
 
 // ownTaint matches the taints that mirror the state of a Node.
-var ownTaint = regexp.MustCompile(`^node\.(cloudprovider\.)?kubernetes\.io/` +
-	`(not-ready|unreachable|unschedulable|network-unavailable|.*-pressure|uninitialized|shutdown)$`)
+var ownTaint = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^node\.(cloudprovider\.)?kubernetes\.io/` +
+		`(not-ready|unreachable|unschedulable|network-unavailable|.*-pressure|` +
+		`uninitialized|shutdown)$`)
+})

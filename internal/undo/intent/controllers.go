@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
@@ -167,8 +168,10 @@ var deletionFinalizers = []string{"foregroundDeletion", "orphan"}
 
 // manifestManager matches the tools with which a person writes a whole manifest. Scripts that act
 // as controllers use "kubectl patch".
-var manifestManager = regexp.MustCompile(
-	`^(helm|kubectl|kubectl-(client-side-apply|create|edit|replace))$`)
+var manifestManager = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(
+		`^(helm|kubectl|kubectl-(client-side-apply|create|edit|replace))$`)
+})
 
 // mergeFinalizers takes each finalizer for that of a controller, unless a manifest has set it: a
 // lost one leaves a load balancer or a disk behind.
@@ -177,7 +180,7 @@ func (m *controllerMerge) mergeFinalizers(was, is []holding) {
 		quoted, _ := json.Marshal(finalizer) // a string has no error
 		return below(holdings, "f:metadata", "f:finalizers", "v:"+string(quoted))
 	}
-	isManifest := func(h holding) bool { return manifestManager.MatchString(h.manager) }
+	isManifest := func(h holding) bool { return manifestManager().MatchString(h.manager) }
 	old, live := m.next.Finalizers, m.live.Finalizers
 
 	// Without any other change to take back, the removal of a finalizer is the mistake.

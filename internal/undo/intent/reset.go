@@ -27,7 +27,7 @@ func Reset(k kube.Key, oldValue, liveValue []byte) (value []byte, kept []string)
 	case kube.Definitions:
 		next = next.WithFittingStoredVersions()
 	case kube.Nodes:
-		next = next.WithTaintsOf(live, ownTaint.MatchString)
+		next = next.WithTaintsOf(live, ownTaint().MatchString)
 	case kube.Volumes:
 		next = next.WithBindingOf(live)
 	}

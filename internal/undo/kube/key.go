@@ -5,6 +5,7 @@ package kube
 import (
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
 )
@@ -116,10 +117,12 @@ func (k Key) Located() string {
 	return k.String() + " in " + k.Namespace
 }
 
-var label = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
+var label = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
+})
 
 // ValidNamespace reports whether a namespace can have a name.
-func ValidNamespace(name string) bool { return label.MatchString(name) }
+func ValidNamespace(name string) bool { return label().MatchString(name) }
 
 // Arguments names objects on a command line. They share their namespace, if they have one.
 func Arguments(objects ...Key) string {

@@ -3,13 +3,16 @@ package settings
 import (
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // The libraries for .env files change values without a word: they replace $HOME, or end pa#ss at
 // the #. So these patterns are the syntax.
 var (
-	envBlank   = regexp.MustCompile(`^[ \t]*(?:#.*)?(?:\n|$)`)
-	envName    = regexp.MustCompile(`^[ \t]*(?:export[ \t]+)?([\pL\pM\pN_./-]+)[ \t]*=`)
+	envBlank = regexp.MustCompile(`^[ \t]*(?:#.*)?(?:\n|$)`)
+	envName  = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^[ \t]*(?:export[ \t]+)?([\pL\pM\pN_./-]+)[ \t]*=`)
+	})
 	envQuoted  = regexp.MustCompile(`^[ \t]*("(?:[^"\\]|\\(?s:.))*"|'[^']*')`)
 	envComment = regexp.MustCompile(`[ \t]#.*`)
 )
@@ -26,7 +29,7 @@ func expandEnv(file []byte, each func(Setting) error) error {
 			continue
 		}
 		line := lines.lineAt(len(file) - len(text))
-		name := envName.FindStringSubmatch(firstLine(text))
+		name := envName().FindStringSubmatch(firstLine(text))
 		if name == nil {
 			return &syntaxError{line, "expected NAME=VALUE"}
 		}
