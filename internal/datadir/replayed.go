@@ -50,7 +50,7 @@ type Replay func(ctx context.Context, dir string, eng engine.Engine) (Replayed, 
 type Replayed struct {
 	Machine *machine.Machine
 	Cluster cluster.ID
-	Raise   uint64
+	Raise   machine.Raise
 	Source  string
 	// Promoted says that an operator has chosen these very data, so they are no offer.
 	Promoted bool
@@ -65,7 +65,7 @@ func (r *restore) fromReplay(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.Cluster, r.Raise, r.Source = got.Cluster, machine.Raise{By: got.Raise}, got.Source
+		r.Cluster, r.Raise, r.Source = got.Cluster, got.Raise, got.Source
 		r.Offer = r.Offer && !got.Promoted
 		r.result = &Restored{Keys: got.Machine.View().KV.Keys()}
 		return r.giveToCluster(got.Machine)

@@ -135,7 +135,8 @@ func (p *Process) Apply(start *Start, log *wal.Log, read *wal.Recovered, v *mach
 	}
 	if (start.Mode == Recover || v.RaiseDue()) && start.ClockRevision <= v.KV.Rev() {
 		p.Log.Warn("the clock is behind the revision, so a second restore of these data can "+
-			"repeat revisions: check the clock", "revision", v.KV.Rev())
+			"repeat revisions: check the clock, unless there was a restore in the last hours",
+			"revision", v.KV.Rev())
 	}
 	if start.Mode == Force || start.Mode == Recover {
 		p.Log.Warn("forcing a new cluster of this member alone: " +

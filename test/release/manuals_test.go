@@ -35,6 +35,9 @@ var manualAmendments = map[string][]manualAmendment{
 			"--bump-revision and --mark-compacted.", ""},
 		{"guide/damaged-data.md", "number of keys: 1. The data come", "number of keys: 1. " +
 			"The first start raises the revision, and compacts the history.\n   The data come"},
+		{"guide/archive.md", "The new revision is 1,000,000,002.",
+			"The first start raises the revision, and compacts the history."},
+		{"guide/standby.md", `revision 1,\?000"`, `revision [0-9,]\{10\}"`},
 		// cairn creates no path with a comment.
 		{"secure_test.go", `\$a #dir" --local`, `\$a #1dir" --local`},
 		// The preview prints a command with --revisions.

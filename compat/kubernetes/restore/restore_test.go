@@ -116,6 +116,7 @@ func TestAnInformerFollowsARestore(t *testing.T) {
 		"--initial-advertise-peer-urls", process.Advertised).CombinedOutput())
 	must("start", s.Start(ctx))
 	shows("changed@2", "deleted@3")
-	must(c.Put(ctx, "new", ""))
-	shows("changed@2", "deleted@3", "new@1000000007")
+	put, err := c.Put(ctx, "new", "")
+	must("put", err)
+	shows("changed@2", "deleted@3", fmt.Sprint("new@", put.Header.Revision))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
@@ -161,7 +162,10 @@ func (r *Restore) result(
 	timeline := reader.Timeline()
 	r.TimelineURL, r.Moment, r.Bump = a.URLOf(timeline), e.Moment, &e.Bump
 	raised := uint64(reader.Moment().Revision - e.Moment.Revision) // by an interrupted run
-	got := datadir.Replayed{Machine: reader.Machine(), Raise: e.Bump - raised, Source: timeline,
+	// The bump passes the revisions in the archive. Only the clock passes those of an earlier
+	// restore that has served without the archive.
+	raise := machine.Raise{By: e.Bump - raised, AtStart: e.Bump > 0}
+	got := datadir.Replayed{Machine: reader.Machine(), Raise: raise, Source: timeline,
 		Cluster: clusterID(to, timeline, e.Moment.Index, e.Bump)}
 	if e.Bump == 0 {
 		got.Source = archive.CopyOf + timeline

@@ -134,7 +134,7 @@ func (r *restoreFlags) summary(done *datadir.Restored, others bool) string {
 		archivecmd.Time(from.Moment.Time), humanize.Comma(from.Moment.Revision),
 		humanize.Comma(int64(done.Keys)))
 	if *from.Bump > 0 {
-		text += fmt.Sprintf(" The new revision is %s.", humanize.Comma(done.Revision))
+		text += " " + raisesAtStart
 	} else {
 		text += " This is a copy: start its members without the archive."
 	}

@@ -75,11 +75,13 @@ func (r region) standBy(members ...*process.Member) (takeOver func()) {
 	}
 }
 
-func (r region) writeAndFail(key string) {
-	r.archive.await(mustPut(r.archive.t, r.Connect(), key, "v"), 1)
+func (r region) writeAndFail(key string) (revision int64) {
+	revision = mustPut(r.archive.t, r.Connect(), key, "v")
+	r.archive.await(revision, 1)
 	for _, m := range r.Members {
 		m.Kill()
 	}
+	return revision
 }
 
 func TestAFailbackWithAForgottenOldMember(t *testing.T) {
@@ -95,9 +97,9 @@ func TestAFailbackWithAForgottenOldMember(t *testing.T) {
 	awaitFinding(t, first.Members[0], "waits at the gate archive")
 	back, forgotten := first.Members[:2], first.Members[2]
 	failBack := first.standBy(back...)
-	second.writeAndFail("second")
+	last := second.writeAndFail("second")
 	failBack()
-	a.await(2e9, 1)
+	a.await(last+1e9, 1)
 	out, err := a.try("archive", "promote", "--force")
 	require.Error(t, err)
 	require.Contains(t, out, "promoted already")

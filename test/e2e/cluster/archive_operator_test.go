@@ -106,7 +106,7 @@ func (o *operator) failOver() {
 func (o *operator) restoreTwice() {
 	old, s, url := o.prod, o.newSite(), o.url()
 	old.Kill()
-	bump := fmt.Sprint(o.highest + 1e9)
+	bump := fmt.Sprint(o.highest - old.latest().revision + 1e9)
 	o.mustRestore(s, url, "--at", "latest", "--bump-revision", bump)
 	o.found(s, old.past)
 	s.Kill()

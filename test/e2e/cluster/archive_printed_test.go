@@ -254,7 +254,7 @@ func TestArchiveStandbyKeepsItsCopy(t *testing.T) {
 	require.NoError(t, os.RemoveAll(a.URL))
 	require.Contains(t, shell.exits(1, follow+" --finish --wal-dir "+a.key+"/wal"), "may be missing")
 	require.FileExists(t, a.key, "the failed restore has taken it for its own directory")
-	require.Contains(t, shell.run(follow+" --finish"), "The new revision is 2,000,000,000.")
+	require.Contains(t, shell.run(follow+" --finish"), "The first start raises the revision")
 	require.NoFileExists(t, m.Dir+"/member/standby.json")
 	m.Start()
 	requireContents(t, m, oneKey)

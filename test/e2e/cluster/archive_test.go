@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dustin/go-humanize"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -123,7 +125,7 @@ func TestArchiveRestoresAClusterToThePast(t *testing.T) {
 	g := unstarted(t, a.memberFlags("--enable-v2")...)
 	out := a.run(append([]string{"restore", "--at", fmt.Sprint("rev:", good),
 		"--initial-cluster", g.Initial()}, identity(g.Members[0])...)...)
-	require.Contains(t, out, "revision 2, 1 keys. The new revision is 1,000,000,004.")
+	require.Contains(t, out, "revision 2, 1 keys. The first start raises the revision")
 	printed := strings.Fields(regexp.MustCompile(`cairn (restore .*)`).FindStringSubmatch(out)[1])
 	run(t, slices.Concat(printed, identity(g.Members[1]))...)
 	g.Members[0].Launch()
@@ -132,7 +134,8 @@ func TestArchiveRestoresAClusterToThePast(t *testing.T) {
 
 	// The last member comes when the new cluster has a timeline. With another state it stays out.
 	late := g.Members[2]
-	run(t, slices.Concat(printed, identity(late), []string{"--at", "latest"})...)
+	run(t, slices.Concat(printed, identity(late),
+		[]string{"--at", "latest", "--bump-revision", fmt.Sprint(int64(1e14))})...)
 	late.Launch()
 	late.Out.Await(t, "cluster ID")
 	late.Kill()
@@ -144,12 +147,40 @@ func TestArchiveRestoresAClusterToThePast(t *testing.T) {
 	require.Contains(t, ctl(late, "limit list"), "77")
 	require.Contains(t, refused(t, "get", "k", "--endpoints", late.URL()), "user name is empty")
 	w := <-late.Connect(login).Watch(testtime.Context(t), "app/later", clientv3.WithRev(last+1))
-	require.Equal(t, last+1e9, w.CompactRevision)
+	require.Greater(t, w.CompactRevision, last+1e9)
 	ctl(late, "auth disable")
 	_, body := v2(t, "GET", late.URL()+"/v2/keys/old", "")
 	require.Contains(t, body, "of-v2")
 	require.Equal(t, 2, strings.Count(a.run("archive", "verify", "--all"), "restorable up to"))
-	require.Regexp(t, `s ago +1,000,000,004 +1 +1\n`, a.run("archive", "status"))
+	require.Regexp(t, `s ago +`+humanize.Comma(w.CompactRevision)+` +1 +1\n`,
+		a.run("archive", "status"))
+}
+
+// The restored members lack the option for the archive, so it never learns of their revisions.
+func TestEachRestoreFromAnArchiveHasHigherRevisions(t *testing.T) {
+	t.Parallel()
+	a := newArchive(t, t.TempDir())
+	old := process.StartSingle(t, a.memberFlags("--enable-v2")...)
+	v2(t, "PUT", old.URL()+"/v2/keys/old", "value=v")
+	seen := mustPut(t, old.Connect(), "k", "v")
+	a.await(seen, 1)
+	old.Stop()
+	a.run("archive", "promote", "--force")
+	var seenIndex struct{ Node struct{ ModifiedIndex uint64 } }
+	for _, how := range []string{"--at=latest", "--at=latest", "--follow"} {
+		m := process.NewMember(t, "restored", "--enable-v2")
+		a.run(append([]string{"restore", how}, identity(m)...)...)
+		m.Start()
+		revision := mustPut(t, m.Connect(), "k", "v")
+		require.Greater(t, revision, seen, how)
+		seen = revision
+
+		before := seenIndex.Node.ModifiedIndex
+		_, body := v2(t, "PUT", m.URL()+"/v2/keys/old", "value=v")
+		require.NoError(t, json.Unmarshal([]byte(body), &seenIndex))
+		require.Greater(t, seenIndex.Node.ModifiedIndex, before, how)
+		m.Stop()
+	}
 }
 
 func TestArchiveStandbysAgreeAfterPromote(t *testing.T) {
@@ -182,7 +213,8 @@ func TestArchiveStandbysAgreeAfterPromote(t *testing.T) {
 	g.Agree()
 	r, err := g.Connect().Get(testtime.Context(t), "", clientv3.WithPrefix())
 	require.NoError(t, err)
-	require.Equal(t, []int64{4, last + 1e9}, []int64{r.Count, r.Header.Revision})
+	require.EqualValues(t, 4, r.Count)
+	require.Greater(t, r.Header.Revision, last+1e9)
 	require.Contains(t, run(t, standbys[0].Cmd.Args[1:]...), "has data already")
 	awaitFinding(t, old, "a standby was promoted")
 
