@@ -217,7 +217,7 @@ func (c *Cache[T]) Wait(ctx context.Context, revision int64) error {
 			if c.mayAsk(pause) {
 				_ = c.t.Client.RequestProgress(c.ctx)
 			}
-			pause = min(2*pause, askWhileWaiting)
+			pause = clock.Backoff(pause, askWhileWaiting, 1)
 			ask = time.After(pause)
 		case <-ctx.Done():
 			return c.t.Client.explain(ctx.Err(), "wait for the cache of "+c.t.Prefix)

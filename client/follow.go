@@ -39,7 +39,7 @@ type kvChange struct {
 func (c *Client) follow(ctx context.Context, prefix string) iter.Seq2[step, error] {
 	return func(yield func(step, error) bool) {
 		f := &follower{c: c, prefix: prefix, known: map[string]int64{}, yield: yield}
-		for pause := defaultBackoff; ; pause = min(2*pause, followRetry) {
+		for failures := 0; ; failures++ {
 			began := time.Now()
 			err := f.run(ctx)
 			if errors.Is(err, errStopped) {
@@ -50,8 +50,9 @@ func (c *Client) follow(ctx context.Context, prefix string) iter.Seq2[step, erro
 				return
 			}
 			if time.Since(began) > 2*followRetry {
-				pause = defaultBackoff
+				failures = 0
 			}
+			pause := clock.Backoff(defaultBackoff, followRetry, failures)
 			if clock.Sleep(ctx, jitter(pause, defaultBackoffJitter)) != nil {
 				yield(step{}, ctx.Err())
 				return

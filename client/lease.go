@@ -198,7 +198,7 @@ func (l *lessor) KeepAliveOnce(ctx context.Context, id LeaseID) (*LeaseKeepAlive
 		if err != nil && isHalt(ctx, err) {
 			return nil, ContextError(ctx, err)
 		}
-		wait := min(defaultBackoff<<min(attempt, 10), maxBackoff)
+		wait := clock.Backoff(defaultBackoff, maxBackoff, attempt)
 		if clock.Sleep(ctx, wait) != nil {
 			return nil, ContextError(ctx, cmp.Or(err, ctx.Err()))
 		}

@@ -221,9 +221,9 @@ func (c *Client) backoff(ctx context.Context, attempt, quorum int) error {
 	if attempt == 0 || attempt%quorum != 0 {
 		return nil
 	}
-	d := c.cfg.BackoffWaitBetween << min(attempt/quorum-1, 10)
-	return clock.Sleep(ctx, jitter(min(d, max(maxBackoff, c.cfg.BackoffWaitBetween)),
-		c.cfg.BackoffJitterFraction))
+	first := c.cfg.BackoffWaitBetween
+	pause := clock.Backoff(first, max(maxBackoff, first), attempt/quorum-1)
+	return clock.Sleep(ctx, jitter(pause, c.cfg.BackoffJitterFraction))
 }
 
 // streamOpen is the interceptor of every stream: it adds the metadata. A response in parts is

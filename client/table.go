@@ -169,7 +169,7 @@ func (t Table[T]) Update(
 		return t.Client.explain(err, what)
 	}
 	kvs := resp.Kvs
-	for pause := time.Millisecond; ; pause = min(2*pause, maxBackoff) {
+	for conflicts := 0; ; conflicts++ {
 		var old Entry[T]
 		if len(kvs) > 0 {
 			if old, err = t.entry(kvs[0]); err != nil {
@@ -191,7 +191,7 @@ func (t Table[T]) Update(
 			return t.Client.explain(err, what)
 		}
 		kvs = r.Responses[0].GetResponseRange().GetKvs()
-		if clock.Sleep(ctx, rand.N(pause)) != nil {
+		if clock.Sleep(ctx, rand.N(clock.Backoff(time.Millisecond, maxBackoff, conflicts))) != nil {
 			return fmt.Errorf("%s: %w", what, ctx.Err())
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -246,14 +247,12 @@ func (s *Session) forget(key string, q *queued) {
 func (p *place) commit(
 	ctx context.Context, cmps []client.Cmp, then, otherwise []client.Op,
 ) (*client.TxnResponse, error) {
-	for pause := firstRepeat; ; pause = min(2*pause, lastRepeat) {
+	for failures := 0; ; failures++ {
 		resp, err := p.s.Client().Txn(ctx).If(cmps...).Then(then...).Else(otherwise...).Commit()
 		if !client.OutcomeUnknown(err) || ctx.Err() != nil || p.s.Client().Ctx().Err() != nil {
 			return resp, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if clock.Sleep(ctx, clock.Backoff(firstRepeat, lastRepeat, failures)) != nil {
 			return nil, err
 		}
 	}

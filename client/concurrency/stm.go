@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // STM is what a function reads and writes in NewSTM. Its writes take effect together, after the
@@ -80,7 +81,7 @@ func NewSTM(
 		o(s)
 	}
 	s.begin()
-	for pause := firstConflict; ; pause = min(2*pause, lastConflict) {
+	for conflicts := 0; ; conflicts++ {
 		resp, err := s.attempt(apply)
 		switch {
 		case errors.Is(err, rpctypes.ErrCompacted): // the revision of the reads is gone
@@ -91,11 +92,11 @@ func NewSTM(
 			return resp, nil
 		}
 		s.begin()
-		if pause == firstConflict {
+		if conflicts == 0 {
 			continue
 		}
 		select {
-		case <-time.After(rand.N(pause)):
+		case <-time.After(rand.N(clock.Backoff(firstConflict, lastConflict, conflicts))):
 		case <-s.ctx.Done():
 			return nil, s.ctx.Err()
 		}

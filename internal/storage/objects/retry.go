@@ -31,7 +31,7 @@ type retrying struct {
 
 func (r *retrying) repeat(ctx context.Context, name string, call func() error) error {
 	began := time.Now()
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for failures := 0; ; failures++ {
 		err := call()
 		if err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrRefused) {
 			r.responded.Store(true)
@@ -40,10 +40,11 @@ func (r *retrying) repeat(ctx context.Context, name string, call func() error) e
 		limit := retryAtFirstFor
 		if r.responded.Load() || errors.Is(err, ErrSilent) { // Timed gives the next try more time
 			limit = retryFor
-			if pause == firstPause { // a slow download may have worked for long before it failed
+			if failures == 0 { // a slow download may have worked for long before it failed
 				began = time.Now()
 			}
 		}
+		pause := clock.Backoff(firstPause, longestPause, failures)
 		if ctx.Err() != nil || time.Since(began)+pause > limit {
 			return err
 		}

@@ -30,9 +30,9 @@ const (
 	requestWithin = 10 * time.Second
 	// timeout for one change: servers end long requests by themselves; after it, the members are
 	// read again
-	waitWithin    = time.Minute
-	mostAnswer    = 4 << 20 // maximum bytes of a response
-	mostDoublings = 8       // limits the time between two attempts, which doubles each time
+	waitWithin   = time.Minute
+	mostAnswer   = 4 << 20           // maximum bytes of a response
+	longestPause = 256 * time.Second // between two attempts
 )
 
 // Error codes of the v2 API.
@@ -105,7 +105,7 @@ func (t *Token) run(ctx context.Context, r *registering) (string, error) {
 }
 
 func doubling(ctx context.Context, n int) error {
-	return clock.Sleep(ctx, time.Second<<min(n, mostDoublings))
+	return clock.Sleep(ctx, clock.Backoff(time.Second, longestPause, n))
 }
 
 // transientError is an error of a request that may succeed if it is sent again.

@@ -182,7 +182,8 @@ func (s *Store) Create(ctx context.Context, name string, data []byte) error {
 			attempt == conflictAttempts {
 			return s.explain(err, toCreate)
 		}
-		if err := clock.Sleep(ctx, 50*time.Millisecond<<attempt); err != nil {
+		pause := clock.Backoff(100*time.Millisecond, 10*time.Second, attempt-1)
+		if err := clock.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
