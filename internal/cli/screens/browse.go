@@ -3,7 +3,6 @@ package screens
 import (
 	"context"
 	"errors"
-	"os"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
@@ -45,7 +44,7 @@ It changes nothing. Press ? for the keys. It needs a server that runs cairn.`,
 			}
 			ctx, cancel := a.Interruptible(cmd.Context())
 			defer cancel()
-			return showScreen(ctx, b, a.Stdin.(*os.File), a.Stdout.(*os.File))
+			return showScreen(ctx, b, a.Stdin, a.Stdout)
 		},
 	}
 }

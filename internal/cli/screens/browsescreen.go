@@ -99,17 +99,17 @@ func (m *browseScreen) press(key string) (again bool) {
 	case "/":
 		text := m.prefix
 		m.typed = &text
-	case "\r", "\n", "\x1b[C":
+	case "enter", "right":
 		m.open = true
-	case "\x1b", "\x1b[D", "\x7f", "\b":
+	case "esc", "left", "backspace":
 		m.open, m.help = false, false
 	case "[":
 		m.old = min(m.old+1, max(0, len(m.last.history.GetVersions())-1))
 	case "]":
 		m.old = max(0, m.old-1)
 	default:
-		by, ok := map[string]int64{"j": 1, "\x1b[B": 1, "k": -1, "\x1b[A": -1, " ": page,
-			"\x1b[6~": page, "\x1b[5~": -page, "\x1b[H": -1 << 40, "g": -1 << 40, "\x1b[F": 1 << 40,
+		by, ok := map[string]int64{"j": 1, "down": 1, "k": -1, "up": -1, " ": page,
+			"pgdown": page, "pgup": -page, "home": -1 << 40, "g": -1 << 40, "end": 1 << 40,
 			"G": 1 << 40}[key]
 		switch {
 		case !ok:
@@ -126,16 +126,16 @@ func (m *browseScreen) press(key string) (again bool) {
 func (m *browseScreen) edit(key string) (again bool) {
 	text := *m.typed
 	switch {
-	case key == "\r" || key == "\n":
+	case key == "enter":
 		m.typed, m.prefix, m.at, m.first = nil, text, 0, 0
 		return true
-	case key == "\x1b":
+	case key == "esc":
 		m.typed = nil
 		return false
-	case key == "\x7f" || key == "\b":
+	case key == "backspace":
 		_, n := utf8.DecodeLastRuneInString(text)
 		text = text[:len(text)-n]
-	case key[0] >= ' ':
+	case utf8.RuneCountInString(key) == 1:
 		text += key
 	}
 	m.typed = &text

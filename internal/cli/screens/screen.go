@@ -3,92 +3,120 @@ package screens
 
 import (
 	"context"
+	"errors"
 	"io"
-	"os"
 	"strings"
 	"time"
 
-	"golang.org/x/term"
+	tea "charm.land/bubbletea/v2"
 
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
-// screen is what a command shows on the whole terminal. Only showScreen calls its methods.
+// screen is what a command shows on the whole terminal. Only its screenModel calls its methods.
 type screen interface {
 	// lines draws the screen.
 	lines() []string
-	// press handles a key, and reports whether the screen needs new data at once.
+	// press handles a character, or the name of another key, such as "up". It reports whether the
+	// screen needs new data at once.
 	press(key string) (again bool)
 	// ask returns a function that gets new data. It runs in another goroutine, and returns a
 	// function that shows the data.
 	ask() func(ctx context.Context) func()
 	// outdated reports whether the data that the screen has got are not those that it needs now.
 	outdated() bool
-	// resize says how large the terminal is. It is called before each call of lines.
+	// resize says how large the terminal is.
 	resize(width, height int, colours bool)
 	// still reports whether the screen gets no new data by itself.
 	still() bool
 }
 
-const (
-	openScreen  = "\x1b[?1049h\x1b[?25l" // another screen, without a cursor
-	closeScreen = "\x1b[?25h\x1b[?1049l"
+// showScreen shows a screen until the user leaves it with q or Ctrl-C.
+func showScreen(ctx context.Context, s screen, in io.Reader, out io.Writer) error {
+	asks, stopAsking := context.WithCancel(ctx)
+	defer stopAsking()
+	m := &screenModel{screen: s, ctx: asks, colours: terminal.HasColours(out)}
+	s.resize(usualWidth, usualHeight, m.colours)
+	_, err := tea.NewProgram(m, tea.WithContext(ctx), tea.WithInput(in), tea.WithOutput(out),
+		tea.WithoutSignalHandler(), tea.WithWindowSize(usualWidth, usualHeight)).Run()
+	if ctx.Err() != nil && errors.Is(err, tea.ErrProgramKilled) {
+		return nil
+	}
+	return err
+}
+
+// The size of a terminal that does not tell its own.
+const usualWidth, usualHeight = 80, 24
+
+// screenModel is a screen as a tea.Model. It has one question under way at most.
+type screenModel struct {
+	screen  screen
+	ctx     context.Context
+	colours bool
+	asking  bool
+	again   bool // the screen needs new data
+}
+
+// The messages of a screenModel.
+type (
+	answerMessage func()
+	tickMessage   struct{}
 )
 
-// showScreen shows a screen until the user leaves it with q or Ctrl-C.
-func showScreen(ctx context.Context, s screen, in, out *os.File) error {
-	old, err := term.MakeRaw(int(in.Fd()))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = term.Restore(int(in.Fd()), old) }()
-	if _, err := io.WriteString(out, openScreen); err != nil {
-		return err
-	}
-	defer func() { _, _ = io.WriteString(out, closeScreen) }()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	// A terminal has no deadline for reads: this goroutine ends with the next key or the process.
-	keys := make(chan string)
-	go readKeys(ctx, in, keys)
-	answers := make(chan func(), 1)
-	asking := false
-	ticker := time.NewTicker(screenEvery)
-	defer ticker.Stop()
-	colours := terminal.HasColours(out)
-	width, height := 80, 24
-	for again := true; ; {
-		if again && !asking {
-			asking, again = true, false
-			get := s.ask()
-			go func() { answers <- get(ctx) }()
-		}
-		if w, h, err := term.GetSize(int(out.Fd())); err == nil && w > 0 && h > 0 {
-			width, height = w, h
-		}
-		s.resize(width, height, colours)
-		if _, err := io.WriteString(out, "\x1b[H"+strings.Join(s.lines(), "\x1b[K\r\n")+
-			"\x1b[K\x1b[J"); err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case show := <-answers:
-			asking = false
-			show()
-			again = again || s.outdated()
-		case <-ticker.C:
-			again = again || !s.still()
-		case k, ok := <-keys:
-			if !ok || k == "\x03" {
-				return nil
+func nextTick() tea.Cmd {
+	return tea.Tick(screenEvery, func(time.Time) tea.Msg { return tickMessage{} })
+}
+
+func (m *screenModel) Init() tea.Cmd {
+	m.again = true
+	return tea.Batch(m.askIfDue(), nextTick())
+}
+
+func (m *screenModel) Update(message tea.Msg) (tea.Model, tea.Cmd) {
+	var tick tea.Cmd
+	switch message := message.(type) {
+	case tea.WindowSizeMsg:
+		m.screen.resize(message.Width, message.Height, m.colours)
+	case answerMessage:
+		message()
+		m.asking, m.again = false, m.again || m.screen.outdated()
+	case tickMessage:
+		m.again, tick = m.again || !m.screen.still(), nextTick()
+	case tea.KeyPressMsg:
+		for _, key := range keysOf(message) {
+			if key == "ctrl+c" || (key == "q" && !isTyping(m.screen)) {
+				return m, tea.Quit
 			}
-			if k == "q" && !isTyping(s) {
-				return nil
-			}
-			again = s.press(k) || again
+			m.again = m.screen.press(key) || m.again
 		}
+	}
+	return m, tea.Batch(m.askIfDue(), tick)
+}
+
+func (m *screenModel) askIfDue() tea.Cmd {
+	if !m.again || m.asking {
+		return nil
+	}
+	m.asking, m.again = true, false
+	get := m.screen.ask()
+	return func() tea.Msg { return answerMessage(get(m.ctx)) }
+}
+
+func (m *screenModel) View() tea.View {
+	// Without the brackets, a pasted prefix arrives as keys.
+	return tea.View{Content: strings.Join(m.screen.lines(), "\n"), AltScreen: true,
+		DisableBracketedPasteMode: true}
+}
+
+// keysOf returns the arguments for screen.press.
+func keysOf(pressed tea.KeyPressMsg) []string {
+	switch name := pressed.String(); {
+	case pressed.Text != "":
+		return strings.Split(pressed.Text, "")
+	case name == "ctrl+h": // the Backspace of some terminals
+		return []string{"backspace"}
+	default:
+		return []string{name}
 	}
 }
 
@@ -96,29 +124,4 @@ func showScreen(ctx context.Context, s screen, in, out *os.File) error {
 func isTyping(s screen) bool {
 	t, ok := s.(interface{ typing() bool })
 	return ok && t.typing()
-}
-
-// readKeys sends the keys that are pressed. A key that is not a character is a sequence that begins
-// with ESC.
-func readKeys(ctx context.Context, in io.Reader, keys chan<- string) {
-	defer close(keys)
-	b := make([]byte, 64)
-	for {
-		n, err := in.Read(b)
-		if err != nil {
-			return
-		}
-		for rest := string(b[:n]); rest != ""; {
-			k := rest
-			if rest[0] != 0x1b {
-				k = rest[:1]
-			}
-			rest = rest[len(k):]
-			select {
-			case keys <- k:
-			case <-ctx.Done():
-				return
-			}
-		}
-	}
 }

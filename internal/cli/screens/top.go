@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"os"
 	"strings"
 	"time"
 
@@ -68,7 +67,7 @@ It needs a server that runs cairn, and does not count keys of the v2 API.`,
 			if !once && !a.WantsJSON() && terminal.Is(a.Stdin) && terminal.TakesEscapes(a.Stdout) {
 				ctx, cancel := a.Interruptible(cmd.Context())
 				defer cancel()
-				return showScreen(ctx, t, a.Stdin.(*os.File), a.Stdout.(*os.File))
+				return showScreen(ctx, t, a.Stdin, a.Stdout)
 			}
 			l := t.look(cmd.Context(), m.question(1000), m.descend)
 			if l.err != nil {

@@ -69,15 +69,15 @@ func TestTopScreen(t *testing.T) {
 	require.Equal(t, want, strings.Join(lines[:m.height-1], "\n")+"\n")
 
 	require.False(t, m.press("j"))
-	require.True(t, m.press("\r"))
+	require.True(t, m.press("enter"))
 	require.Equal(t, "registry/pods/", m.prefix)
 	m.take(topLook(&inspectpb.TreeRequest{})) // the answer to an old question
 	require.Nil(t, m.last.tree)
-	require.True(t, m.press("\x7f"))
+	require.True(t, m.press("backspace"))
 	require.Equal(t, "registry/", m.prefix)
-	require.True(t, m.press("\x7f"))
+	require.True(t, m.press("backspace"))
 	require.Empty(t, m.prefix)
-	require.False(t, m.press("\x7f"))
+	require.False(t, m.press("backspace"))
 
 	m.take(topLook(m.question(0)))
 	m.press("d")

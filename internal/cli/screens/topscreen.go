@@ -106,13 +106,13 @@ func (m *topScreen) press(key string) (again bool) {
 	case "1", "2", "3", "4", "5", "6":
 		m.order = int(key[0] - '1')
 		return true
-	case "j", "\x1b[B":
+	case "j", "down":
 		if m.panel == "d" {
 			m.scrolled++
 			break
 		}
 		m.selected = min(m.selected+1, max(0, len(rows)-1))
-	case "k", "\x1b[A":
+	case "k", "up":
 		if m.panel == "d" {
 			m.scrolled = max(0, m.scrolled-1)
 			break
@@ -125,14 +125,14 @@ func (m *topScreen) press(key string) (again bool) {
 			key = ""
 		}
 		m.panel, m.scrolled = key, 0
-	case "\x1b":
+	case "esc":
 		m.panel = ""
-	case "\r", "\n", "\x1b[C":
+	case "enter", "right":
 		if m.selected < len(rows) && !rows[m.selected].IsKey && !m.namespaces {
 			m.open(string(rows[m.selected].Name))
 			return true
 		}
-	case "\x7f", "\b", "\x1b[D":
+	case "backspace", "left":
 		if m.prefix != "" && !m.namespaces {
 			above := strings.TrimSuffix(m.prefix, "/")
 			m.open(above[:strings.LastIndexByte(above, '/')+1])
@@ -454,7 +454,7 @@ func grouped(n int64) string {
 func fit(s string, width int) string { return runewidth.Truncate(s, width, "…") }
 
 // wrap breaks a text into lines, between words if it can. The first line begins with lead, and the
-// others with as many spaces. The last column stays free: showScreen erases it.
+// others with as many spaces. The last column stays free.
 func wrap(lead, text string, width int) (out []string) {
 	for text != "" {
 		line := runewidth.Truncate(text, width-len(lead)-1, "")

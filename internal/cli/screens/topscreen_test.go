@@ -55,7 +55,7 @@ func TestTopOpensWhereTheKeysAre(t *testing.T) {
 		s.ask()(t.Context())()
 		require.Equal(t, tc.want, s.prefix, tc.first)
 		require.False(t, s.outdated())
-		if s.press("\x7f") {
+		if s.press("backspace") {
 			s.ask()(t.Context())()
 			require.Equal(t, "/", s.prefix, "Backspace still goes up")
 		}
