@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
+
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/past"
@@ -133,7 +135,8 @@ func unknownKind(word string, known []resource) error {
 	}
 	lower := strings.ToLower(word)
 	nearest := slices.MinFunc(names, func(a, b string) int {
-		return cmp.Compare(editDistance(lower, a), editDistance(lower, b))
+		return cmp.Compare(levenshtein.ComputeDistance(lower, a),
+			levenshtein.ComputeDistance(lower, b))
 	})
 	return fmt.Errorf("found no kind %q. The nearest one is %q", word, nearest)
 }

@@ -7,29 +7,12 @@ import (
 	"math"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
+
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
-
-// editDistance is Levenshtein's distance.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		replaced := row[0]
-		row[0]++
-		for j := range len(b) {
-			if a[i] != b[j] {
-				replaced++
-			}
-			replaced, row[j+1] = row[j+1], min(replaced, row[j+1]+1, row[j]+1)
-		}
-	}
-	return row[len(b)]
-}
 
 // distanceTo compares the names first, and the namespaces only among equally near names.
 func (s selector) distanceTo(k kube.Key) (distance int) {
@@ -39,10 +22,10 @@ func (s selector) distanceTo(k kube.Key) (distance int) {
 	case strings.HasPrefix(k.Name, s.Name): // a generated suffix is no mistake of the user
 		distance = longestNamespace + 1
 	default:
-		distance = editDistance(s.Name, k.Name) * (longestNamespace + 1)
+		distance = levenshtein.ComputeDistance(s.Name, k.Name) * (longestNamespace + 1)
 	}
 	if s.Namespace != "" {
-		distance += editDistance(s.Namespace, k.Namespace)
+		distance += levenshtein.ComputeDistance(s.Namespace, k.Namespace)
 	}
 	return distance
 }
