@@ -28,6 +28,7 @@ func manCommand() *cobra.Command {
 }
 
 // writeManPages writes a page for the server, and one for each top command with its subcommands.
+// cobra/doc would read the help as Markdown, and its parser fills 100 kB of tables at each start.
 func writeManPages(root *cobra.Command, dir string) error {
 	if err := localpath.Check("cairn man", dir, localpath.CopyLater); err != nil {
 		return err

@@ -11,6 +11,8 @@ import (
 
 // rotatingFile is a file of lumberjack whose Close also ends the goroutine that deletes old files.
 // lumberjack has no call for that, so each start of an embedded member would leave a goroutine.
+// The fork timberjack has one. But it gives rotated files other names than etcd does, and never
+// deletes those with etcd's names.
 type rotatingFile struct {
 	mu   sync.Mutex
 	file *lumberjack.Logger // nil after Close

@@ -20,7 +20,8 @@ func Decode(b []byte) []byte {
 }
 
 // NewReader is Decode for a stream. It does not wait for more input unless the first byte can begin
-// a mark, so a person can type the text.
+// a mark, so a person can type the text. BOMOverride alone waits for three bytes, and so would hold
+// back the empty line with which "txn --interactive" may begin.
 func NewReader(r io.Reader) io.Reader { return &reader{in: r} }
 
 type reader struct {

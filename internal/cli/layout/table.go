@@ -9,7 +9,8 @@ import (
 )
 
 // borders has the characters of a table's lines: horizontal, vertical, and the left, middle and
-// right crossings of the top, middle and bottom line.
+// right crossings of the top, middle and bottom line. tablewriter could draw them, but it allocates
+// 0.7 MB at each start of the program, also of a member.
 type borders struct {
 	h      string
 	v      string
