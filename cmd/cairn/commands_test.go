@@ -89,7 +89,7 @@ func TestMistakesGetASuggestion(t *testing.T) {
 		"status --endpoint x":     "--endpoints",
 		"--data-dri d":            "--data-dir",
 		"restore f --data-dri d":  "--data-dir",
-		"verify -data-dir d":      "",
+		"verify --data-dri d":     "--data-dir",
 		"lock l -- prog --prefx":  "",
 		"get k --prefix --colour": "",
 		"kube undo cm --all":      "",

@@ -12,7 +12,7 @@ import (
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/logging"
-	forpeople "github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/config/flags"
 )
@@ -40,14 +40,14 @@ func failureText(what string, cause error) string {
 	if address, ok := listen.Addr.(*net.TCPAddr); ok {
 		text += fmt.Sprintf("Another process has the port, often an etcd that the system has "+
 			"started. `%s` names it.\nStop it, or choose other ports with "+
-			"--listen-client-urls and --listen-peer-urls.\n", findListener(forpeople.LocalShell, address.Port))
+			"--listen-client-urls and --listen-peer-urls.\n", findListener(words.LocalShell, address.Port))
 	}
 	return text
 }
 
 // findListener returns a command that shows which process has a port.
-func findListener(sh forpeople.Shell, port int) string {
-	if sh == forpeople.Windows {
+func findListener(sh words.Shell, port int) string {
+	if sh == words.Windows {
 		return fmt.Sprintf("netstat -ano | findstr :%d", port)
 	}
 	return fmt.Sprintf("ss -ltnp 'sport = :%d'", port)

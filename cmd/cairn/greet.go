@@ -10,7 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/logging"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
-	forpeople "github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // greet tells a person at a terminal how to talk to the member. Anything else that reads
@@ -26,19 +26,19 @@ func greet(p process) {
 func (p proxy) greet(out io.Writer) {
 	fmt.Fprintf(out, "\ncairn forwards requests to the cluster on %s\n", p.URL())
 	fmt.Fprintf(out, "  members   %s\n",
-		curl(forpeople.LocalShell, p.URL()+"/v2/config/local/proxy", ""))
+		curl(words.LocalShell, p.URL()+"/v2/config/local/proxy", ""))
 }
 
 func (s server) greet(out io.Writer) {
 	url, own := s.URL(), s.OwnCertificate()
 	options := trust(url, own)
 	if url != "http://127.0.0.1:2379" {
-		options += "--endpoints " + forpeople.LocalShell.Path(url) + " "
+		options += "--endpoints " + words.LocalShell.Path(url) + " "
 	}
 	self := callAgain(os.Args[0])
 	fmt.Fprintf(out, "\ncairn is ready on %s. Its data is in %s.\nTry it in a second terminal:\n", url, s.DataDir())
 	fmt.Fprintf(out, "  %[1]s put %[2]sgreeting hello\n  %[1]s get %[2]sgreeting\n  %[3]s\n",
-		self, options, curl(forpeople.LocalShell, url+"/health", own))
+		self, options, curl(words.LocalShell, url+"/health", own))
 	if console := s.ConsoleURL(); strings.HasPrefix(console, "http") { // and not on a Unix socket
 		fmt.Fprintf(out, "Or open %s in a browser.\n", console)
 	}
@@ -52,13 +52,13 @@ func callAgain(arg0 string) string {
 			return "go run ./cmd/cairn"
 		}
 	}
-	return forpeople.LocalShell.Program(arg0)
+	return words.LocalShell.Program(arg0)
 }
 
 // curl returns the command that reads a URL of the member. own is as for trust.
-func curl(sh forpeople.Shell, url, own string) string {
+func curl(sh words.Shell, url, own string) string {
 	program := "curl "
-	if sh == forpeople.Windows {
+	if sh == words.Windows {
 		program = "curl.exe " // in PowerShell 5, curl is another command
 	}
 	return program + trust(url, own) + sh.Path(url)
@@ -68,7 +68,7 @@ func curl(sh forpeople.Shell, url, own string) string {
 // has made itself, if any.
 func trust(url, own string) string {
 	if strings.HasPrefix(url, "https:") || strings.HasPrefix(url, "unixs:") {
-		return "--cacert " + forpeople.LocalShell.Path(cmp.Or(own, "CA.pem")) + " "
+		return "--cacert " + words.LocalShell.Path(cmp.Or(own, "CA.pem")) + " "
 	}
 	return ""
 }

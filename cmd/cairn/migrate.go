@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
@@ -20,22 +21,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
-const migrateUsage = `usage: cairn migrate-v2 [flags]
-
-Copies the keys of the v2 API to v3 keys. A key with a time to live gets a lease. Directories are not
+const migrateHelp = `Copies the keys of the v2 API to v3 keys. A key with a time to live gets a lease. Directories are not
 copied. You can run the command again: it skips keys that are already there, and does not replace keys
 with other values unless you set --overwrite.
 
 From a cairn, the command reads a snapshot, which needs an administrator. An etcd does not list hidden
-keys, whose names begin with an underscore: name them with --dir.
-
-`
-
-// words is a flag that may be set several times.
-type words []string
-
-func (w *words) String() string     { return strings.Join(*w, ",") }
-func (w *words) Set(s string) error { *w = append(*w, s); return nil }
+keys, whose names begin with an underscore: name them with --dir.`
 
 type migrateOptions struct {
 	from      string
@@ -45,18 +36,25 @@ type migrateOptions struct {
 	toUser    string
 	overwrite bool
 	dry       bool
-	dirs      words
+	dirs      []string
 	files     tlsfiles.Files
 	timeout   time.Duration
 }
 
-func (o *migrateOptions) flags() *flag.FlagSet {
-	fs := flag.NewFlagSet("cairn migrate-v2", flag.ContinueOnError)
-	fs.SetOutput(io.Discard)
+func migrateV2Command() *cobra.Command {
+	var o migrateOptions
+	c := &cobra.Command{
+		Use:   "migrate-v2",
+		Short: "Copy the keys of the v2 API to v3",
+		Long:  migrateHelp,
+		RunE:  func(c *cobra.Command, _ []string) error { return o.migrate(c.OutOrStdout()) },
+	}
+	fs := c.Flags()
 	fs.StringVar(&o.from, "endpoints", "http://127.0.0.1:2379",
 		"`URLs` of the cluster to copy from, separated by commas")
 	fs.StringVar(&o.to, "to", "", "`URLs` of the cluster to copy to. If not set: the same cluster")
-	fs.Var(&o.dirs, "dir", "`path` of a v2 directory or key to copy, with all keys below it.\nMay be set several times. If not set: /")
+	fs.StringArrayVar(&o.dirs, "dir", nil, "`path` of a v2 directory or key to copy, with all "+
+		"keys below it.\nMay be set several times. If not set: /")
 	fs.StringVar(&o.prefix, "prefix", "",
 		"`text` to put before each key: with the prefix v2, the key /a becomes v2/a")
 	fs.BoolVar(&o.overwrite, "overwrite", false, "replace v3 keys that have other values")
@@ -67,32 +65,12 @@ func (o *migrateOptions) flags() *flag.FlagSet {
 	fs.StringVar(&o.files.Cert, "cert", "", "`file` with the client certificate")
 	fs.StringVar(&o.files.Key, "key", "", "`file` with the private key of --cert")
 	fs.DurationVar(&o.timeout, "timeout", 30*time.Second, "timeout for one request")
-	return fs
+	return withFlagsOnly(c)
 }
 
-// migrateV2 runs the command migrate-v2. Exit codes: 0 if all keys are copied, 1 after an error or
-// if keys have other values in v3, 2 for wrong flags.
-func migrateV2(args []string) int {
-	var o migrateOptions
-	fs := o.flags()
-	usage := func(w io.Writer) {
-		fmt.Fprint(w, migrateUsage)
-		fs.SetOutput(w)
-		fs.PrintDefaults()
-	}
-	switch err := fs.Parse(args); {
-	case errors.Is(err, flag.ErrHelp):
-		usage(os.Stdout)
-		return 0
-	case err != nil:
-		fmt.Fprintf(os.Stderr, "cairn migrate-v2: %v\n", err)
-		return 2
-	case fs.NArg() > 0:
-		fmt.Fprintf(os.Stderr, "cairn migrate-v2: %q is no flag\n", fs.Arg(0))
-		return 2
-	}
+func (o *migrateOptions) migrate(out io.Writer) error {
 	if len(o.dirs) == 0 {
-		o.dirs = words{"/"}
+		o.dirs = []string{"/"}
 	}
 	if o.to == "" {
 		o.to = o.from
@@ -103,17 +81,19 @@ func migrateV2(args []string) int {
 		o.user, o.toUser,
 		migratev2.Config{Dirs: o.dirs, Prefix: o.prefix, Overwrite: o.overwrite, DryRun: o.dry})
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "cairn migrate-v2: %v\n", err)
-		return 1
+		return err
 	}
+	text := report.String()
 	if o.dry {
-		fmt.Print("nothing was done; this would be: ")
+		text = "nothing was done; this would be: " + text
 	}
-	fmt.Print(report)
+	if _, err := io.WriteString(out, text); err != nil {
+		return err
+	}
 	if len(report.Conflicts) > 0 {
-		return 1
+		return errors.New("some keys have other values in v3")
 	}
-	return 0
+	return nil
 }
 
 func copyV2(files tlsfiles.Files, from v2client.Config, to client.Config, user, toUser string,

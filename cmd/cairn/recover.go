@@ -2,11 +2,12 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"io"
 	"os"
 	"slices"
+
+	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/config"
@@ -24,13 +25,15 @@ It refuses if another member or the archive has better data, or if a member runs
 With --overrule, these reasons are only warnings.
 `
 
-// recoverFlags is for completions and manuals. The command takes all flags of a member.
-func recoverFlags() *flag.FlagSet {
-	fs := flag.NewFlagSet("cairn recover", flag.ContinueOnError)
-	fs.Bool("yes", false, "confirm that the data of the silent members are gone for good")
-	fs.Bool("overrule", false, "recover in spite of better data elsewhere, or members that may serve")
-	fs.String("config-file", "", "configuration file of the member")
-	return fs
+// describeRecover is for completions and manuals. The command takes all flags of a member, in the
+// syntax of etcd, so cobra does not parse them.
+func describeRecover() *cobra.Command {
+	c := describe("recover", "Recover from the loss of a quorum", recoverUsage)
+	f := c.Flags()
+	f.Bool("yes", false, "confirm that the data of the silent members are gone for good")
+	f.Bool("overrule", false, "recover in spite of better data elsewhere, or members that may serve")
+	f.String("config-file", "", "configuration file of the member")
+	return c
 }
 
 // recoverQuorum runs the command recover.

@@ -2,9 +2,7 @@ package main
 
 import (
 	"io"
-	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -26,16 +24,9 @@ func (t *commandTree) warnOfRepeatedFlags(args []string, stderr io.Writer) {
 	set.SetOutput(io.Discard)
 	set.AddFlagSet(c.LocalFlags())
 	set.AddFlagSet(c.InheritedFlags())
-	for i, word := range rest {
-		name, _, _ := strings.Cut(word, "=")
-		if strings.HasPrefix(name, "-") && set.Lookup(name[1:]) != nil {
-			rest[i] = "-" + word // Go's package flag takes one dash, too
-		}
-	}
 	last := map[string]string{}
 	_ = set.ParseAll(rest, func(f *pflag.Flag, value string) error { // the command reports errors
 		_, isList := f.Value.(pflag.SliceValue)
-		isList = isList || f.Value.Type() == reflect.TypeFor[words]().Name()
 		if before, given := last[f.Name]; given && before != value && !isList {
 			layout.WarnOfRepeatedFlag(stderr, f.Name)
 		}

@@ -31,7 +31,7 @@ func TestNoRepeatedFlagIsDroppedSilently(t *testing.T) {
 	for _, name := range []string{"undo", "history", "restore", "archive", "cluster", "export"} {
 		visit(newCommandTree().find(name), []string{name})
 	}
-	require.Contains(t, warning("verify", "-data-dir", "a", "--data-dir=b"), "--data-dir")
+	require.Contains(t, warning("verify", "--data-dir", "a", "--data-dir=b"), "--data-dir")
 	require.Contains(t, warning("status", "-w", "json", "--write-out", "simple"), "--write-out")
 	require.NotContains(t, warning("dump", "--password=secret", "--password=b"), "secret")
 	require.Empty(t, warning("dump", "--rev=1", "--rev=1", "--", "--rev=2"))

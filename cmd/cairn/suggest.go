@@ -49,7 +49,7 @@ func commandNames(parent *cobra.Command) (names []string) {
 func closest(word string, names []string) string {
 	all := &cobra.Command{}
 	for _, name := range names {
-		all.AddCommand(describe(name, "", "", nil))
+		all.AddCommand(describe(name, "", ""))
 	}
 	for mistakes := 1; mistakes <= min(2, (len(word)-1)/2); mistakes++ {
 		all.SuggestionsMinimumDistance = mistakes

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	forpeople "github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 func TestOnlyWindowsIgnoresTheCaseOfTheProgramsName(t *testing.T) {
@@ -16,9 +16,9 @@ func TestOnlyWindowsIgnoresTheCaseOfTheProgramsName(t *testing.T) {
 }
 
 func TestAdviceNamesTheToolsOfTheSystem(t *testing.T) {
-	require.Equal(t, "ss -ltnp 'sport = :2379'", findListener(forpeople.POSIX, 2379))
-	require.Equal(t, "netstat -ano | findstr :2379", findListener(forpeople.Windows, 2379))
+	require.Equal(t, "ss -ltnp 'sport = :2379'", findListener(words.POSIX, 2379))
+	require.Equal(t, "netstat -ano | findstr :2379", findListener(words.Windows, 2379))
 	const url = "http://[::1]:2379/health"
-	require.Equal(t, "curl "+url, curl(forpeople.POSIX, url, ""))
-	require.Equal(t, `curl.exe "`+url+`"`, curl(forpeople.Windows, url, ""))
+	require.Equal(t, "curl "+url, curl(words.POSIX, url, ""))
+	require.Equal(t, `curl.exe "`+url+`"`, curl(words.Windows, url, ""))
 }

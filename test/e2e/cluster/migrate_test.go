@@ -63,10 +63,10 @@ func TestMigrateV2(t *testing.T) {
 	r, err = c.Get(testtime.Context(t), "v2/app/000")
 	require.NoError(t, err)
 	require.Equal(t, "v", string(r.Kvs[0].Value))
-	require.Contains(t, run(2, "--nonsense"), "flag provided but not defined")
+	require.Contains(t, run(2, "--nonsense"), "unknown flag: --nonsense")
 	require.Contains(t, run(1, "--dir", "/none"), "Key not found")
 	require.Contains(t, run(1, "--to", "http://127.0.0.1:1", "--timeout", "1s"),
-		"cairn migrate-v2:")
+		"Error: ")
 }
 
 func TestMigrateV2CopiesHiddenKeysOrFails(t *testing.T) {
