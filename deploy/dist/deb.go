@@ -17,6 +17,9 @@ import (
 var debian embed.FS
 
 // deb makes a Debian package. It takes the place of Debian's packages of etcd.
+//
+// nfpm would save the checksums and the format ar, about 40 lines. It packs only files on a disk,
+// so it needs as many for our generated pages, and about 40 modules.
 func (r *release) deb(t target, program string) error {
 	files, err := source([2]string{"usr/bin/cairn", program},
 		[2]string{"usr/share/doc/cairn/" + noticesFile, noticesBeside(program)},

@@ -14,7 +14,8 @@ import (
 const imageUser = 1001
 
 // image makes a container image as a file, in the format of OCI. The file also has the index that
-// "docker load" reads.
+// "docker load" reads. go-containerregistry writes a directory for OCI or a file for Docker, but no
+// file for both, so it would replace only the digests.
 func (r *release) image(t target, program string) error {
 	files, err := source([2]string{"usr/local/bin/cairn", program},
 		[2]string{"usr/share/doc/cairn/LICENSE", "LICENSE"},

@@ -12,7 +12,7 @@ import (
 var notInID = regexp.MustCompile(`[^a-zA-Z0-9.-]+`)
 
 // sbom lists the modules that are in the program, in the format of SPDX 2.3. The list comes from
-// the program itself.
+// the program itself. cyclonedx-gomod writes another format than the manual promises.
 func (r *release) sbom(t target, program string) error {
 	info, err := buildinfo.ReadFile(program)
 	if err != nil {
