@@ -26,6 +26,9 @@ export class CallError extends Error {
   get tooLarge() {
     return this.code === 8 && this.message.includes("read them in pages");
   }
+  get notFound() {
+    return this.code === 5;
+  }
   get timedOut() {
     return this.code === 4;
   }
@@ -71,14 +74,21 @@ async function request(path: string, init: RequestInit): Promise<Response> {
     tokenOf.set(r, sent);
     return r;
   } catch (e) {
-    if ((e as Error).name === "AbortError") throw e; // the page no longer needs the answer
-    throw new CallError("the member does not answer", 14);
+    return noAnswer(e as Error);
   }
 }
 
+function noAnswer(e: Error): never {
+  if (e.name === "AbortError") throw e; // the page no longer needs the answer
+  throw new CallError("the member does not answer", 14);
+}
+
+/** A connection can also end within the body. */
+const bodyOf = async <T>(r: Response): Promise<T> => JSON.parse(await r.text().catch(noAnswer));
+
 async function failure(r: Response): Promise<CallError> {
   const text = await r.text();
-  let error = new CallError(text.trim() || r.statusText, r.status === 404 ? 12 : r.status === 503 ? 14 : 2);
+  let error = new CallError(text.trim() || r.statusText, r.status === 404 ? 12 : r.status >= 502 ? 14 : 2);
   try {
     const body = JSON.parse(text);
     error = new CallError(body.message ?? text, body.code ?? error.code);
@@ -94,7 +104,7 @@ async function failure(r: Response): Promise<CallError> {
 export async function call<T>(path: string, body: object = {}, signal?: AbortSignal, within?: number): Promise<T> {
   const r = await request(path, { method: "POST", body: JSON.stringify(body), signal: limited(signal, within) });
   if (!r.ok) throw await failure(r);
-  return r.json();
+  return bodyOf(r);
 }
 
 /** callWith is call with one more header. */
@@ -106,7 +116,7 @@ export async function callWith<T>(header: string, value: string, path: string, b
     signal: limited(),
   });
   if (!r.ok) throw await failure(r);
-  return r.json();
+  return bodyOf(r);
 }
 
 export const inspect = <T>(method: string, body: object = {}, signal?: AbortSignal): Promise<T> =>
@@ -159,15 +169,22 @@ export function follow<T>(method: string, body: object, signal: AbortSignal, tak
 /** v2 calls the v2 API, which has its own form of errors. */
 export async function v2<T>(path: string, init: RequestInit = {}, signal?: AbortSignal): Promise<T> {
   const r = await request(`v2/${path}`, { ...init, signal: limited(signal) });
-  if (r.ok) return r.json();
+  if (r.ok) return bodyOf(r);
   const text = await r.text();
+  const code = r.status >= 500 ? 14 : r.status === 401 ? 7 : 2;
   try {
     const { message, cause } = JSON.parse(text);
-    throw new CallError(cause ? `${message}: ${cause}` : message, r.status === 401 ? 7 : 2);
+    throw new CallError(cause ? `${message}: ${cause}` : message, r.status === 404 ? 5 : code);
   } catch (e) {
-    throw e instanceof CallError ? e : new CallError(text || r.statusText, r.status === 404 ? 12 : 2);
+    throw e instanceof CallError ? e : new CallError(text || r.statusText, r.status === 404 ? 12 : code);
   }
 }
+
+/** memberHealth needs no user. It is undefined if the member does not answer. */
+export const memberHealth = (): Promise<{ health: string; reason?: string } | undefined> =>
+  request("health", { signal: limited() })
+    .then((r) => r.json())
+    .catch(() => undefined);
 
 export const signIn = (name: string, password: string) =>
   beginSession(() => call("v3/auth/authenticate", { name, password }));

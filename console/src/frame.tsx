@@ -46,6 +46,7 @@ import { signOut } from "./session.ts";
 import { ShortcutHelp, helping, listenToKeys } from "./shortcuts.tsx";
 import { t } from "./texts/texts.ts";
 import { Undo } from "./undo/page.tsx";
+import { DraftGuard } from "./value/edit.tsx";
 
 const views: Record<string, () => preact.JSX.Element> = {
   overview: Overview,
@@ -112,6 +113,7 @@ export function Frame() {
       </div>
       {searching.value && <Search />}
       {helping.value && <ShortcutHelp />}
+      <DraftGuard />
       <Questions />
       {needsLogin.value && <Login />}
       <Notes />

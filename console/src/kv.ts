@@ -61,10 +61,15 @@ async function changeKey(seen: Key, operation: object): Promise<Outcome> {
   return { revision: 0, now: kv ? read(kv) : noKey(seen.key) };
 }
 
-/** putKey writes a value. The key keeps its lease. */
-export function putKey(seen: Key, value: Bytes): Promise<Outcome> {
+/**
+ * putKey writes a value. The key keeps its lease. `own` has the values of earlier attempts that got no answer:
+ * such a value in the key is no change by somebody else.
+ */
+export async function putKey(seen: Key, value: Bytes, own: Bytes[] = []): Promise<Outcome> {
   const put = { key: toBase64(seen.key), value: toBase64(value), ignore_lease: seen.modified > 0 };
-  return changeKey(seen, { request_put: put });
+  const outcome = await changeKey(seen, { request_put: put });
+  if (!outcome.now?.modified || !own.includes(outcome.now.value)) return outcome;
+  return outcome.now.value === value ? { revision: outcome.now.modified } : putKey(outcome.now, value);
 }
 
 /** createKey writes a key that does not exist. With a TTL in seconds, the key gets a lease of its own. */
@@ -79,8 +84,7 @@ export async function createKey(key: Bytes, value: Bytes, ttl: string): Promise<
     if (outcome.now) await revoke();
     return outcome;
   } catch (e) {
-    const mayBeWritten = (e as CallError).unreachable || (e as CallError).timedOut;
-    if (!mayBeWritten) await revoke();
+    if (!(e as CallError).unanswered) await revoke();
     throw e;
   }
 }

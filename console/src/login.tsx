@@ -1,63 +1,49 @@
 // The form in which a user signs in.
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { signIn, signInWithCertificate } from "./api.ts";
+import { CallError, memberHealth, signIn, signInWithCertificate } from "./api.ts";
 import { clusterColor, clusterName, refreshCluster, settings } from "./cluster.ts";
+import { useModal } from "./parts/dialog.tsx";
+import { Field, Form, Submit, useForm } from "./parts/form.tsx";
 import { t } from "./texts/texts.ts";
 
+async function reasonOf(error: Error): Promise<string> {
+  if (/names no user/.test(error.message)) return t.wrongCertificate;
+  if (/authentication failed/.test(error.message)) return t.wrongPassword;
+  if (!(error instanceof CallError && error.unanswered)) return error.message;
+  const health = await memberHealth();
+  if (!health) return t.unreachable;
+  return health.health === "true" ? `${error.message}. ${t.tryAgain}` : t.signInNeedsQuorum(location.origin);
+}
+
+async function attempt(login: () => Promise<void>): Promise<void> {
+  try {
+    await login();
+  } catch (e) {
+    throw new Error(await reasonOf(e as Error));
+  }
+  await refreshCluster();
+}
+
 export function Login() {
-  const [error, setError] = useState("");
-  const [busy, setBusy] = useState(false);
-  const box = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => {
-    const d = box.current!;
-    d.showModal(); // above all other dialogs
-    return () => d.close();
-  }, []);
-  const attempt = async (login: () => Promise<void>) => {
-    setBusy(true);
-    try {
-      await login();
-      await refreshCluster();
-    } catch (e) {
-      const text = (e as Error).message;
-      if (/names no user/.test(text)) setError(t.wrongCertificate);
-      else setError(/authentication failed/.test(text) ? t.wrongPassword : text);
-    }
-    setBusy(false);
-  };
-  const submit = (e: SubmitEvent) => {
-    e.preventDefault();
-    const form = new FormData(e.currentTarget as HTMLFormElement);
-    attempt(() => signIn(String(form.get("name")), String(form.get("password"))));
-  };
+  const form = useForm("sign-in", { name: "", password: "" }, (v) => attempt(() => signIn(v.name, v.password)));
+  const footer = (
+    <>
+      <Submit of={form}>{t.signIn}</Submit>
+      {settings.certificates && location.protocol === "https:" && (
+        <button type="button" disabled={form.busy} onClick={() => form.submit(() => attempt(signInWithCertificate))}>
+          {t.signInWithCertificate}
+        </button>
+      )}
+    </>
+  );
   return (
-    <dialog ref={box} class="login" aria-label={t.signIn} onCancel={(e) => e.preventDefault()}>
-      <form onSubmit={submit}>
+    <dialog {...useModal(() => {})} class="login" aria-label={t.signIn}>
+      <Form of={form} footer={footer}>
         <h1>
           <span class={`cluster ${clusterColor.value}`}>{clusterName.value}</span>
         </h1>
-        <label>
-          {t.user}
-          <input name="name" autocomplete="username" required autofocus />
-        </label>
-        <label>
-          {t.password}
-          <input name="password" type="password" autocomplete="current-password" required />
-        </label>
-        {error && (
-          <p class="bad" role="alert">
-            {error}
-          </p>
-        )}
-        <button type="submit" class="main" disabled={busy}>
-          {t.signIn}
-        </button>
-        {settings.certificates && location.protocol === "https:" && (
-          <button type="button" disabled={busy} onClick={() => attempt(signInWithCertificate)}>
-            {t.signInWithCertificate}
-          </button>
-        )}
-      </form>
+        <Field of={form} name="name" label={t.user} autocomplete="username" required autofocus />
+        <Field of={form} name="password" label={t.password} type="password" autocomplete="current-password" required />
+      </Form>
     </dialog>
   );
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { load } from "./load.mjs";
 
-const { colour, detect, hexLines, tidy } = await load("value/formats.ts");
+const { colour, detect, formatOfChange, hexLines, tidy } = await load("value/formats.ts");
 const { barHeight } = await load("parts/bar.ts");
 
 test("a value is shown as what it is", () => {
@@ -32,6 +32,35 @@ test("a value is shown as what it is", () => {
     ["k8s:enc:aescbc:v1:key1:\xff", "kubernetes"],
   ])
     assert.equal(detect(value), format, value);
+});
+
+test("the guess of a format does not depend on its validity", () => {
+  for (const [value, format] of [
+    ['{"host":10.0.0.1}', "json"],
+    ["{host: 1}", "json"],
+    ["{'a': 1}", "json"],
+    ['\xef\xbb\xbf{"a": 1}', "json"],
+    ['[{"a": 1},]', "json"],
+    ["[1, 2", "json"],
+    ["<a><b></b></a", "xml"],
+    ['[server]\nhost = "a"\nname = b\n', "toml"],
+    ["d = 2023-02-30", "toml"],
+    ['- name: "a\n', "yaml"],
+    ["[mysqld]\nport = 3306\nskip-name-resolve\n", "ini"],
+    ['A="x y"\nB=z\n', "ini"],
+    ["[::1]:80", "text"],
+    ["[2027-01-05] started", "text"],
+    ["[1] first", "text"],
+    ["{{ name }}", "text"],
+    ["<ann@example.com>", "text"],
+  ])
+    assert.equal(detect(value), format, value);
+});
+
+test("a new value is checked in the format of the old one, or else in its own", () => {
+  assert.equal(formatOfChange("k", '{"a": 1}')("oops"), "json");
+  assert.equal(formatOfChange("k", "")('{"a": '), "json");
+  assert.equal(formatOfChange("k", '{"a": 1}', "text")('{"a": '), "text");
 });
 
 test("the ending of a key names the format of a broken or an empty value", () => {

@@ -1,8 +1,9 @@
 // Access: may X read Y? Who may?
 import { inspect, num } from "../api.ts";
-import { type Bytes, typed, asName, range, show, toBase64 } from "../bytes.ts";
+import { type Bytes, asName, range, show, toBase64 } from "../bytes.ts";
 import { report } from "../cluster.ts";
 import { useLoad } from "../load.ts";
+import { Filter } from "../parts/form.tsx";
 import { Choice, Command, Load, Tabs } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
@@ -44,8 +45,6 @@ const Off = () => (
 function Question() {
   const { user = "", do: verb = "read", k = "" } = route.value.params;
   const root = report.value?.root;
-  const set = (name: string) => (e: { currentTarget: HTMLInputElement }) =>
-    change({ [name]: e.currentTarget.value ? typed(e.currentTarget.value) : undefined }, true);
   const write = verb === "write";
   const wanted = k ? rangeOf(show(k)) : range("");
   const one = useLoad(
@@ -62,12 +61,13 @@ function Question() {
       <div class="bar question">
         <span>{t.may}</span>
         {root ? (
-          <input
+          <Filter
+            name="access-user"
             class="mono"
-            aria-label={t.user}
+            label={t.user}
             placeholder={report.value?.user || t.user}
-            value={show(user)}
-            onChange={set("user")}
+            value={user}
+            onChange={(user) => change({ user }, true)}
           />
         ) : (
           <strong>{report.value?.user}</strong>
@@ -82,13 +82,14 @@ function Question() {
           onChange={(v) => change({ do: v === "read" ? undefined : v }, true)}
         />
         <span class="subject">
-          <input
+          <Filter
+            name="access-key"
             class="grow mono"
             data-key="/"
-            aria-label={t.key}
+            label={t.key}
             placeholder={t.keyOrPrefix}
-            value={show(k)}
-            onChange={set("k")}
+            value={k}
+            onChange={(k) => change({ k }, true)}
           />
           <span>{t.questionMark}</span>
         </span>

@@ -1,10 +1,9 @@
 // A new member: the form, and then its steps. The address of the page names the new and the old member, and the leader
 // gives the vote. So the user can close the page and go on later.
-import { useState } from "preact/hooks";
-import { callWith } from "../api.ts";
+import { call, callWith } from "../api.ts";
 import { asName, fromText, shellQuote } from "../bytes.ts";
 import { here, refreshCluster, settings } from "../cluster.ts";
-import { Dialog } from "../parts/dialog.tsx";
+import { Field, FormDialog, useForm } from "../parts/form.tsx";
 import { Command } from "../parts/small.tsx";
 import { change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
@@ -22,36 +21,36 @@ const Remove = ({ m, r }: { m: Member; r: ClusterReport }) => (
   </button>
 );
 
+interface Added {
+  ID: string;
+  name?: string;
+  peerURLs?: string[];
+}
+
+/** unstartedAt finds the member that a request without an answer has added. */
+async function unstartedAt(url: string): Promise<Added | undefined> {
+  const { members = [] } = await call<{ members?: Added[] }>("v3/cluster/member/list", { linearizable: true });
+  return members.find((m) => !m.name && m.peerURLs?.includes(url));
+}
+
 export function AddMember({ r, old }: { r: ClusterReport; old?: Member }) {
-  const [error, setError] = useState("");
-  const [busy, setBusy] = useState(false);
   const close = () => (adding.value = undefined);
   const lost = r.members?.find((m) => m.id === old?.id && m.error);
-  const submit = async (e: SubmitEvent) => {
-    e.preventDefault();
-    const form = new FormData(e.currentTarget as HTMLFormElement);
-    const name = String(form.get("name"));
-    if (r.members?.some((m) => m.name === name)) return setError(t.nameTaken);
-    const body = { peerURLs: [form.get("url")], isLearner: true };
+  const form = useForm("add-member", { name: "", url: "" }, async ({ name, url }, unanswered) => {
+    if (r.members?.some((m) => m.name === name)) throw new Error(t.nameTaken);
+    const body = { peerURLs: [url], isLearner: true };
     const open = adding.value;
-    setError("");
-    setBusy(true);
-    try {
-      const { member } = await onceWell<{ member: { ID: string } }>(
-        () => callWith("Grpc-Metadata-Cairn-Auto-Promote", "true", "v3/cluster/member/add", body),
-        () => adding.value === open,
-      );
-      change({ id: BigInt(member.ID).toString(16), name: fromText(name), old: old?.id });
-      close();
-      document.getElementById("main")?.scrollTo(0, 0); // the steps are at the top
-      refreshCluster();
-    } catch (e) {
-      setError((e as Error).message);
-    }
-    setBusy(false);
-  };
+    const add = () =>
+      callWith<{ member: Added }>("Grpc-Metadata-Cairn-Auto-Promote", "true", "v3/cluster/member/add", body);
+    const earlier = unanswered.some((v) => v.url === url) ? await unstartedAt(url) : undefined;
+    const member = earlier ?? (await onceWell(add, () => adding.value === open)).member;
+    change({ id: BigInt(member.ID).toString(16), name: fromText(name), old: old?.id });
+    close();
+    document.getElementById("main")?.scrollTo(0, 0); // the steps are at the top
+    refreshCluster();
+  });
   return (
-    <Dialog title={old ? t.replaceQ(nameOf(old)) : t.addMember} changes onClose={close}>
+    <FormDialog of={form} title={old ? t.replaceQ(nameOf(old)) : t.addMember} verb={t.addMember} onClose={close}>
       <p class="text">
         {t.addMemberText} {old && !old.error && t.replaceText}
       </p>
@@ -60,30 +59,17 @@ export function AddMember({ r, old }: { r: ClusterReport; old?: Member }) {
           {t.removeFirst(nameOf(lost))} <Remove m={lost} r={r} />
         </p>
       )}
-      <form onSubmit={submit}>
-        <label>
-          {t.name}
-          <input name="name" pattern="[^=, ]+" autocomplete="off" required autofocus />
-        </label>
-        <label>
-          {t.peerURL}
-          <input name="url" type="url" class="mono" placeholder={at("10.0.0.4", here.value?.peer_urls)} required />
-        </label>
-        {error && (
-          <p class="bad" role="alert">
-            {error}
-          </p>
-        )}
-        <footer>
-          <button type="button" onClick={close}>
-            {t.cancel}
-          </button>
-          <button type="submit" class="main" disabled={busy}>
-            {t.addMember}
-          </button>
-        </footer>
-      </form>
-    </Dialog>
+      <Field of={form} name="name" label={t.name} pattern="[^=, ]+" required autofocus />
+      <Field
+        of={form}
+        name="url"
+        label={t.peerURL}
+        type="url"
+        class="mono"
+        placeholder={at("10.0.0.4", here.value?.peer_urls)}
+        required
+      />
+    </FormDialog>
   );
 }
 

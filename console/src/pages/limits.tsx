@@ -1,50 +1,55 @@
 // Limits: who may use how much, and how much of it is used.
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { call } from "../api.ts";
-import { type Bytes, typed, fromBase64, show, toBase64 } from "../bytes.ts";
-import { editing } from "../cluster.ts";
+import { type Bytes, fromBase64, show, toBase64, typed } from "../bytes.ts";
+import { editing, mayEdit, setEditing } from "../cluster.ts";
 import { count, percentOf, size } from "../format.ts";
 import { useLoad } from "../load.ts";
-import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
+import { ask, tell } from "../parts/dialog.tsx";
+import { Field, FormDialog, Select, tellNotChanged, useForm } from "../parts/form.tsx";
 import { Scroll } from "../parts/scroll.tsx";
 import { Empty, Load, Menu } from "../parts/small.tsx";
-import { route } from "../route.ts";
+import { change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
+import { changedRule, figuresOf, prefixOf, type Rule, ruleOf, type Target } from "./limitrule.ts";
 
-interface Rule {
-  kind: "user" | "prefix";
-  name: string; // base64
-  writesPerSecond?: number;
-  readsPerSecond?: number;
-  writeBurst?: number;
-  readBurst?: number;
-  maxKeys?: number;
-  maxBytes?: number;
-  keys?: number; // present numbers, for prefixes
-  bytes?: number;
-}
+const listRules = (signal?: AbortSignal) => call<{ limits?: Rule[] }>("cairn/v1/limits/list", {}, signal);
 
-const figures = ["writesPerSecond", "readsPerSecond", "maxKeys", "maxBytes"] as const;
+/** Wanted is the rule that a form changes, or the prefix with which a new one begins. */
+type Wanted = { target: Target } | { prefix: Bytes };
 
 export function Limits() {
   const asked = route.value.params.p; // another page asks for a limit of this prefix
-  const found = useLoad((signal) => call<{ limits?: Rule[] }>("cairn/v1/limits/list", {}, signal), [], 5000);
-  const [form, setForm] = useState<Partial<Rule> | undefined>(
-    asked !== undefined && editing.value ? { kind: "prefix", name: toBase64(asked) } : undefined,
-  );
+  const found = useLoad(listRules, [], 5000);
+  const [form, setForm] = useState<Wanted | undefined>();
+  useEffect(() => {
+    if (asked === undefined || !editing.value) return;
+    setForm({ prefix: asked });
+    change({ p: undefined }, true);
+  }, [asked, editing.value]);
   const remove = async (r: Rule) => {
     if (!(await ask(t.removeLimitQ(nameOf(r)), t.removeLimitText, t.removeLimit, true))) return;
-    await call("cairn/v1/limits/remove", { kind: r.kind, name: r.name }).then(() => tell(t.done), tellError);
+    await call("cairn/v1/limits/remove", { kind: r.kind, name: r.name }).then(() => tell(t.done), tellNotChanged);
     found.refresh();
   };
   return (
     <>
       {editing.value && (
         <header class="bar">
-          <button type="button" data-key="n" onClick={() => setForm({ kind: "prefix", name: toBase64(asked ?? "") })}>
+          <button type="button" data-key="n" onClick={() => setForm({ prefix: "" })}>
             {t.addLimit}
           </button>
         </header>
+      )}
+      {asked !== undefined && !editing.value && (
+        <p class="bar">
+          {mayEdit.value ? t.limitNeedsEditing(show(asked)) : t.consoleChangesNothing}
+          {mayEdit.value && (
+            <button type="button" onClick={() => setEditing(true)}>
+              {t.switchEditingOn}
+            </button>
+          )}
+        </p>
       )}
       <Load from={found}>
         {({ limits = [] }) =>
@@ -84,7 +89,7 @@ export function Limits() {
                           <Menu
                             label={t.actionsOf(nameOf(r))}
                             actions={[
-                              { name: t.edit, run: () => setForm(r) },
+                              { name: t.edit, run: () => setForm({ target: r }) },
                               { name: t.removeLimit, bad: true, run: () => remove(r) },
                             ]}
                           />
@@ -98,12 +103,19 @@ export function Limits() {
           )
         }
       </Load>
-      {form && <LimitForm rule={form} onClose={() => setForm(undefined)} onSaved={found.refresh} />}
+      {form && (
+        <LimitForm
+          wanted={form}
+          rules={found.data?.limits ?? []}
+          onClose={() => setForm(undefined)}
+          onSaved={found.refresh}
+        />
+      )}
     </>
   );
 }
 
-const nameOf = (r: Partial<Rule>) => (r.kind === "prefix" && !r.name ? t.everything : show(fromBase64(r.name)));
+const nameOf = (r: Target) => (r.kind === "prefix" && !r.name ? t.everything : show(fromBase64(r.name)));
 
 function Used({ now, most, text }: { now?: number; most?: number; text: (n: number) => string }) {
   if (!most) return <>{now === undefined ? "–" : text(now)}</>;
@@ -116,61 +128,69 @@ function Used({ now, most, text }: { now?: number; most?: number; text: (n: numb
   );
 }
 
-function LimitForm({ rule, onClose, onSaved }: { rule: Partial<Rule>; onClose: () => void; onSaved: () => void }) {
-  const [error, setError] = useState("");
-  const submit = async (e: SubmitEvent) => {
-    e.preventDefault();
-    const form = new FormData(e.currentTarget as HTMLFormElement);
-    const kind = String(form.get("kind"));
-    const name: Bytes = typed(String(form.get("name")));
-    const numbers = figures.map((f) => [f, Number(form.get(f))]).filter(([, n]) => Number(n) > 0);
-    try {
-      const next: Partial<Rule> = { kind: kind as Rule["kind"], name: toBase64(name), ...Object.fromEntries(numbers) };
-      // A burst belongs to its rate. The command line sets it.
-      if (next.writesPerSecond === rule.writesPerSecond) next.writeBurst = rule.writeBurst;
-      if (next.readsPerSecond === rule.readsPerSecond) next.readBurst = rule.readBurst;
-      await call("cairn/v1/limits/set", next);
-      tell(t.done);
-      onSaved();
-      onClose();
-    } catch (e) {
-      setError((e as Error).message);
-    }
+interface LimitFormProps {
+  wanted: Wanted;
+  rules: Rule[];
+  onClose: () => void;
+  onSaved: () => void;
+}
+
+/** The form has a figure only when the user has typed into its field. Until then, the field shows the present one. */
+function LimitForm({ wanted, rules, onClose, onSaved }: LimitFormProps) {
+  const fixed = "target" in wanted ? wanted.target : undefined;
+  const targetOf = ({ kind, name }: Record<string, string>): Target => {
+    if (fixed) return fixed;
+    if (kind === "user") return { kind, name: toBase64(typed(name)) };
+    return { kind: "prefix", name: kind === "all" ? "" : toBase64(prefixOf(name)) };
   };
+  const prefix = "prefix" in wanted ? show(wanted.prefix).replace(/\*$/, "\\x2a") : "";
+  const form = useForm<Record<string, string>>("limit", { kind: "prefix", name: prefix }, async (now) => {
+    const target = targetOf(now);
+    if (!fixed && now.kind === "prefix" && !target.name) throw new Error(t.prefixOrAllKeys);
+    const { limits = [] } = await listRules();
+    await call("cairn/v1/limits/set", changedRule(target, ruleOf(limits, target), now));
+    tell(t.done);
+    onSaved();
+    onClose();
+  });
+
+  const { kind } = form.values;
+  const target = targetOf(form.values);
+  const isChosen = fixed || kind === "all" || target.name;
+  const old = isChosen ? ruleOf(rules, target) : undefined;
+  const present = Object.fromEntries(figuresOf(target).map((f) => [f, String(old?.[f] ?? "")]));
+  const shown = { ...form, values: { ...present, ...form.values } };
+  const isPrefix = target.kind === "prefix";
   return (
-    <Dialog title={t.addLimit} changes onClose={onClose}>
-      <form onSubmit={submit}>
-        <label>
-          {t.limitFor}
-          <select name="kind" value={rule.kind}>
-            <option value="prefix">{t.prefix}</option>
-            <option value="user">{t.user}</option>
-          </select>
-        </label>
-        <label>
-          {t.name}
-          <input name="name" class="mono" value={show(fromBase64(rule.name))} spellcheck={false} />
-        </label>
-        {figures.map((f) => (
-          <label key={f}>
-            {t.limitFigures[f]}
-            <input name={f} type="number" min={0} value={rule[f] ?? ""} placeholder={t.noLimit} />
-          </label>
-        ))}
-        {error && (
-          <p class="bad" role="alert">
-            {error}
-          </p>
-        )}
-        <footer>
-          <button type="button" onClick={onClose}>
-            {t.cancel}
-          </button>
-          <button type="submit" class="main">
-            {t.save}
-          </button>
-        </footer>
-      </form>
-    </Dialog>
+    <FormDialog of={form} title={fixed ? t.limitOf(nameOf(fixed)) : t.addLimit} verb={t.save} onClose={onClose}>
+      {!fixed && (
+        <Select
+          of={form}
+          name="kind"
+          label={t.limitFor}
+          options={[
+            ["prefix", t.prefix],
+            ["user", t.user],
+            ["all", t.allKeysChoice],
+          ]}
+        />
+      )}
+      {!fixed && kind !== "all" && (
+        <Field
+          of={form}
+          name="name"
+          label={t.name}
+          class="mono"
+          required
+          autofocus
+          hint={isPrefix && target.name && t.coversPrefix(nameOf(target))}
+        />
+      )}
+      {isChosen && isPrefix && !target.name && <p class="warning">{t.limitStopsAll}</p>}
+      {!fixed && old && <p class="warning">{t.limitExists}</p>}
+      {figuresOf(target).map((f) => (
+        <Field key={f} of={shown} name={f} label={t.limitFigures[f]} type="number" min={0} placeholder={t.noLimit} />
+      ))}
+    </FormDialog>
   );
 }

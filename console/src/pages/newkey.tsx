@@ -1,61 +1,33 @@
 // Makes a key. The transaction fails if somebody has made it in the meantime.
-import { useState } from "preact/hooks";
 import { type Bytes, fromText, show, typed } from "../bytes.ts";
+import { count } from "../format.ts";
 import { createKey } from "../kv.ts";
-import { Dialog } from "../parts/dialog.tsx";
+import { Field, FormDialog, useForm } from "../parts/form.tsx";
 import { change } from "../route.ts";
 import { t } from "../texts/texts.ts";
-import { count } from "../format.ts";
-import { detect } from "../value/formats.ts";
+import { ValueField } from "../value/field.tsx";
+import { formatOfText } from "../value/formats.ts";
+import { joinLines, splitLines } from "../value/lineends.ts";
 import { maySave } from "../value/verdict.tsx";
 
 export function NewKey({ below, onClose }: { below: Bytes; onClose: () => void }) {
-  const [error, setError] = useState("");
-  const submit = async (e: SubmitEvent) => {
-    e.preventDefault();
-    const form = new FormData(e.currentTarget as HTMLFormElement);
-    const key = typed(String(form.get("key")));
-    const text = String(form.get("value")).replaceAll("\r\n", "\n"); // forms send the ends of lines so
+  const form = useForm("new-key", { key: show(below), ttl: "", ...splitLines("") }, async (now, unanswered) => {
+    const key = typed(now.key);
+    const text = joinLines(now);
+    if (!(await maySave(text, formatOfText(text, key)))) return;
     const value = fromText(text);
-    if (!(await maySave(text, detect(value, key)))) return;
-    try {
-      const outcome = await createKey(key, value, String(form.get("ttl")));
-      if (outcome.now) return setError(t.keyExists(count(outcome.now.modified)));
-      onClose();
-      change({ k: key, tab: undefined });
-    } catch (e) {
-      setError((e as Error).message);
-    }
-  };
+    const { now: found } = await createKey(key, value, now.ttl && String(Number(now.ttl)));
+    const own = unanswered.filter((v) => v.key === now.key && fromText(joinLines(v)) === found?.value);
+    const isAsWanted = found?.value === value && own.some((v) => v.ttl === now.ttl);
+    if (found && !isAsWanted) throw new Error(own.length > 0 ? t.madeEarlier : t.keyExists(count(found.created)));
+    onClose();
+    change({ k: key, tab: undefined });
+  });
   return (
-    <Dialog title={t.newKey} changes onClose={onClose}>
-      <form onSubmit={submit}>
-        <label>
-          {t.key}
-          <input name="key" class="mono" required autofocus value={show(below)} spellcheck={false} />
-        </label>
-        <label>
-          {t.value}
-          <textarea name="value" class="mono" rows={8} spellcheck={false} />
-        </label>
-        <label>
-          {t.ttlSeconds}
-          <input name="ttl" type="number" min={1} placeholder={t.noTTL} />
-        </label>
-        {error && (
-          <p class="bad" role="alert">
-            {error}
-          </p>
-        )}
-        <footer>
-          <button type="button" onClick={onClose}>
-            {t.cancel}
-          </button>
-          <button type="submit" class="main">
-            {t.makeKey}
-          </button>
-        </footer>
-      </form>
-    </Dialog>
+    <FormDialog of={form} title={t.newKey} verb={t.makeKey} onClose={onClose}>
+      <Field of={form} name="key" label={t.key} class="mono" required autofocus />
+      <ValueField of={form} formatOf={(text) => formatOfText(text, typed(form.values.key))} />
+      <Field of={form} name="ttl" label={t.ttlSeconds} type="number" min={1} placeholder={t.noTTL} />
+    </FormDialog>
   );
 }

@@ -1,43 +1,34 @@
 // Keys of the v2 API: directories, keys with a time to live, and keys in order.
 import { useState } from "preact/hooks";
 import { v2 } from "../api.ts";
-import { type Bytes, typed, asName, fromText, reveal, show, toText } from "../bytes.ts";
+import { type Bytes, fromText, reveal, toText } from "../bytes.ts";
 import { editing } from "../cluster.ts";
 import { count } from "../format.ts";
 import { useLoad } from "../load.ts";
-import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
+import { ask, tell } from "../parts/dialog.tsx";
+import { tellNotChanged } from "../parts/form.tsx";
 import { Scroll } from "../parts/scroll.tsx";
 import { Empty, Load } from "../parts/small.tsx";
 import { address } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { detect } from "../value/formats.ts";
 import { ValueView } from "../value/view.tsx";
+import { EditNode, NewNode, type Node, nodeURL } from "./v2form.tsx";
 import { Versions } from "./versions.tsx";
-
-interface Node {
-  key?: string;
-  value?: string;
-  dir?: boolean;
-  ttl?: number;
-  nodes?: Node[];
-  createdIndex?: number;
-  modifiedIndex?: number;
-}
 
 const shownAtMost = 10_000;
 
-const url = (path: string) => `keys${path.split("/").map(encodeURIComponent).join("/")}`;
-
 export function V2Keys({ path: bytes }: { path: Bytes }) {
   const path = toText(bytes) || "/";
-  const found = useLoad(async (signal) => (await v2<{ node: Node }>(url(path), {}, signal)).node, [path], 5000);
+  const found = useLoad(async (signal) => (await v2<{ node: Node }>(nodeURL(path), {}, signal)).node, [path], 5000);
   const [form, setForm] = useState<Node | undefined>();
+  const NodeForm = form?.modifiedIndex ? EditNode : NewNode;
   const to = (key: string) => address("keys", { v: "2", p: fromText(key) });
   const parent = path.slice(0, path.lastIndexOf("/")) || "/";
   const remove = async (n: Node) => {
     if (!(await ask(t.deleteQ(reveal(n.key!)), n.dir ? t.deleteDirText : t.deleteText, t.deleteKey, true))) return;
     const how = n.dir ? "?recursive=true" : `?prevIndex=${n.modifiedIndex}`;
-    await v2(url(n.key!) + how, { method: "DELETE" }).then(() => tell(t.done), tellError);
+    await v2(nodeURL(n.key!) + how, { method: "DELETE" }).then(() => tell(t.done), tellNotChanged);
     if (n.key === path) location.hash = to(parent);
     else found.refresh();
   };
@@ -135,61 +126,5 @@ export function V2Keys({ path: bytes }: { path: Bytes }) {
       </Load>
       {form && <NodeForm node={form} onClose={() => setForm(undefined)} onSaved={found.refresh} />}
     </section>
-  );
-}
-
-function NodeForm({ node, onClose, onSaved }: { node: Node; onClose: () => void; onSaved: () => void }) {
-  const [error, setError] = useState("");
-  const old = node.modifiedIndex;
-  const submit = async (e: SubmitEvent) => {
-    e.preventDefault();
-    const form = new FormData(e.currentTarget as HTMLFormElement);
-    const body = new URLSearchParams({ value: String(form.get("value")).replaceAll("\r\n", "\n") });
-    if (form.get("ttl")) body.set("ttl", String(form.get("ttl")));
-    if (old) body.set("prevIndex", String(old));
-    else body.set("prevExist", "false");
-    try {
-      const headers = { "Content-Type": "application/x-www-form-urlencoded" };
-      const key = old ? node.key! : asName(typed(String(form.get("key"))));
-      await v2(url(key), { method: "PUT", body, headers });
-      tell(t.done);
-      onSaved();
-      onClose();
-    } catch (e) {
-      setError((e as Error).message);
-    }
-  };
-  return (
-    <Dialog title={old ? t.editKey(reveal(node.key!)) : t.newKey} changes onClose={onClose}>
-      <form onSubmit={submit}>
-        {!old && (
-          <label>
-            {t.key}
-            <input name="key" class="mono" required autofocus value={show(fromText(node.key!))} />
-          </label>
-        )}
-        <label>
-          {t.value}
-          <textarea name="value" class="mono" rows={8} spellcheck={false} value={node.value ?? ""} />
-        </label>
-        <label>
-          {t.ttlSeconds}
-          <input name="ttl" type="number" min={1} value={node.ttl ?? ""} placeholder={t.noTTL} />
-        </label>
-        {error && (
-          <p class="bad" role="alert">
-            {error}
-          </p>
-        )}
-        <footer>
-          <button type="button" onClick={onClose}>
-            {t.cancel}
-          </button>
-          <button type="submit" class="main">
-            {t.save}
-          </button>
-        </footer>
-      </form>
-    </Dialog>
   );
 }

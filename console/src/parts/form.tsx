@@ -5,7 +5,7 @@ import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hook
 import { CallError } from "../api.ts";
 import { type Bytes, show, typed } from "../bytes.ts";
 import { t } from "../texts/texts.ts";
-import { Dialog, tellError } from "./dialog.tsx";
+import { Dialog, tell } from "./dialog.tsx";
 
 type Texts = Record<string, string>;
 
@@ -27,6 +27,15 @@ export interface FormState<V extends Texts> {
  */
 type Send<V> = (values: V, unanswered: V[]) => unknown;
 
+/** whyNotChanged explains the error of a request that changes something. */
+export function whyNotChanged(error: unknown): string {
+  if (!(error instanceof CallError)) return (error as Error).message;
+  if (error.unanswered) return t.answerLost(error.message);
+  return error.denied ? t.denied : error.message;
+}
+
+export const tellNotChanged = (error: unknown) => tell(whyNotChanged(error), undefined, true);
+
 /** useForm reads `first` once, so that newer data of a poll cannot replace what the user has typed. */
 export function useForm<V extends Texts>(name: string, first: V, send: Send<V>): FormState<V> {
   // Two events can arrive before the page is drawn again, so the state is not that of the last drawing.
@@ -42,10 +51,9 @@ export function useForm<V extends Texts>(name: string, first: V, send: Send<V>):
     try {
       await action(values, now.unanswered);
     } catch (e) {
-      const lost = e instanceof CallError && e.unanswered;
-      if (lost) now.unanswered = [...now.unanswered, values];
-      now.error = lost ? t.answerLost(e.message) : e instanceof CallError && e.denied ? t.denied : (e as Error).message;
-      if (!now.open) tellError(new Error(now.error));
+      if (e instanceof CallError && e.unanswered) now.unanswered = [...now.unanswered, values];
+      now.error = whyNotChanged(e);
+      if (!now.open) tellNotChanged(e);
     }
     update({ busy: false });
   };
@@ -53,7 +61,7 @@ export function useForm<V extends Texts>(name: string, first: V, send: Send<V>):
     name,
     values: now.values,
     set: (changes) => update({ values: { ...now.values, ...changes } }),
-    changed: Object.keys(now.first).some((field) => now.values[field] !== now.first[field]),
+    changed: Object.keys(now.values).some((field) => now.values[field] !== now.first[field]),
     busy: now.busy,
     error: now.error,
     submit,
@@ -77,6 +85,9 @@ interface FormProps<V extends Texts> {
   children?: ComponentChildren;
 }
 
+// On a phone, a form is longer than the window.
+const scrollTo = (element: HTMLElement | null) => void element?.scrollIntoView({ block: "nearest" });
+
 export function Form<V extends Texts>({ of, footer, children }: FormProps<V>) {
   const submit = (e: SubmitEvent) => {
     e.preventDefault();
@@ -86,7 +97,7 @@ export function Form<V extends Texts>({ of, footer, children }: FormProps<V>) {
     <form data-form={of.name} aria-busy={of.busy} onSubmit={submit}>
       {children}
       {of.error && (
-        <p class="bad refusal" role="alert">
+        <p class="bad refusal" role="alert" ref={scrollTo}>
           {of.error}
         </p>
       )}
@@ -199,7 +210,7 @@ export function Select<V extends Texts>(p: FieldProps<V> & { options: [value: st
   );
 }
 
-const typingPause = 200; // milliseconds
+export const typingPause = 200; // milliseconds
 
 interface FilterProps extends InputProps {
   name: string;

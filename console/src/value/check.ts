@@ -1,5 +1,5 @@
 // Finds the first error of syntax in a value. The browser loads a parser when a value of its format is edited.
-import { type Format, isJSON } from "./formats.ts";
+import type { Format } from "./formats.ts";
 
 export interface Problem {
   line: number; // from 1
@@ -7,6 +7,9 @@ export interface Problem {
 }
 
 type Checker = (text: string) => Promise<Problem | undefined>;
+
+const byteOrderMark = "\ufeff";
+const withoutMark = (text: string) => (text.startsWith(byteOrderMark) ? text.slice(1) : text);
 
 const lineAt = (text: string, offset: number) => text.slice(0, offset).split("\n").length;
 
@@ -18,39 +21,76 @@ function problemOf(error: unknown): Problem {
 }
 
 const json: Checker = async (text) => {
-  if (isJSON(text)) return undefined;
-  // Browsers do not agree on whether the error of JSON.parse has a position.
-  const { parser } = await import("@lezer/json");
-  const node = parser.parse(text).cursor();
-  while (node.next()) {
-    if (node.type.isError) return { line: lineAt(text, node.from), message: "" };
+  if (text.startsWith(byteOrderMark)) return { line: 1, message: "A byte order mark, which most parsers refuse" };
+  let message: string;
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (error) {
+    // The place and the excerpt differ between browsers.
+    message = (error as Error).message.replace(
+      /^JSON.?parse( error)?: |( in JSON)? at (position|line) .*|, (\.\.\.)?".*/gis,
+      "",
+    );
   }
-  return { line: lineAt(text, text.length), message: "" };
+  message = message.replace("\n", "\\n");
+  const { parser } = await import("@lezer/json");
+  // A strict parser ends at the first error. To recover from each one takes long.
+  try {
+    parser.configure({ strict: true }).parse(text);
+  } catch (error) {
+    const [, offset] = /at (\d+)/.exec((error as Error).message) ?? [];
+    if (offset) return { line: lineAt(text.trimEnd(), Number(offset)), message };
+  }
+  return { line: lineAt(text.trimEnd(), text.length), message };
 };
 
-const yaml: Checker = async (text) => {
-  const { parseAllDocuments, visit } = await import("yaml");
-  for (const document of parseAllDocuments(text, { prettyErrors: false })) {
-    const [error] = document.errors;
-    // The parser notices an open bracket only after the last line.
-    if (error) return { line: lineAt(text.trimEnd(), error.pos[0]), message: error.message };
-    let problem: Problem | undefined;
+/** YAML allows neither these control characters, nor the two that are no characters. */
+const notInYAML = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ufffe\uffff]/;
+
+const yaml: Checker = async (marked) => {
+  const { parseAllDocuments, visit, isAlias, isMap, isScalar } = await import("yaml");
+  const text = withoutMark(marked);
+  // The library's own checks of keys and aliases take time with the square of their number.
+  const documents = parseAllDocuments(text, { prettyErrors: false, uniqueKeys: false, intAsBigInt: true });
+  let first = { at: text.search(notInYAML), message: "A control character" };
+  const found = (at: number, message: string) => {
+    if (first.at < 0 || at < first.at) first = { at, message };
+  };
+  for (const document of documents) {
+    for (const error of document.errors) found(error.pos[0], error.message);
+    const unclosed = new Set(document.errors.filter((e) => /closing .quote/.test(e.message)).map((e) => e.pos[0]));
+    const anchors = new Set<string>();
     visit(document, {
-      Alias(_, alias) {
-        if (alias.resolve(document)) return undefined;
-        problem = { line: lineAt(text, alias.range?.[0] ?? 0), message: `No anchor &${alias.source}` };
-        return visit.BREAK;
+      Node(_, node) {
+        const [from, to] = node.range ?? [0, 0];
+        if (node.anchor) anchors.add(node.anchor);
+        if (isAlias(node) && !anchors.has(node.source)) found(from, `No anchor &${node.source}`);
+        // The parser reports a quote where it gives up the search for its end.
+        if (isScalar(node) && unclosed.has(to)) found(from, "Missing closing quote");
+        if (!isMap(node)) return;
+        const keys = new Set<unknown>();
+        for (const key of node.items.map((pair) => pair.key).filter(isScalar)) {
+          if (keys.has(key.value)) found(key.range?.[0] ?? from, "Map keys must be unique");
+          keys.add(key.value);
+        }
       },
     });
-    if (problem) return problem;
   }
-  return undefined;
+  // The parser notices an open bracket only after the last line.
+  return first.at < 0 ? undefined : { line: lineAt(text.trimEnd(), first.at), message: first.message };
 };
+
+/** withoutBadDays gives each day that its month lacks a number that the parser refuses. It takes February 30 for March 2. */
+const withoutBadDays = (text: string) =>
+  text.replace(/\b(\d{4}-\d\d)-(29|3[01])/g, (date, month, day) =>
+    new Date(date).getUTCDate() === Number(day) ? date : `${month}-${Number(day) + 60}`,
+  );
 
 const toml: Checker = async (text) => {
   const { parse } = await import("smol-toml");
   try {
-    parse(text, { integersAsBigInt: "asNeeded" });
+    parse(withoutBadDays(withoutMark(text)), { integersAsBigInt: "asNeeded" });
     return undefined;
   } catch (error) {
     return problemOf(error);

@@ -1,30 +1,35 @@
 // Two texts side by side. The editor is loaded when somebody needs it.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { t } from "../texts/texts.ts";
-import type { EditorOptions } from "./editor.ts";
+import type { Editor, EditorOptions } from "./editor.ts";
 
-export function Compare(o: EditorOptions) {
+/** useEditor opens the editor again only for another old text or format: it owns what the user types. */
+export function useEditor(o: EditorOptions) {
   const host = useRef<HTMLDivElement>(null);
+  const editor = useRef<Editor | undefined>(undefined);
   const [error, setError] = useState("");
   useEffect(() => {
-    let close = () => {};
     let left = false;
     import("./editor.ts")
-      .then(async (editor) => {
-        const language = await editor.languageOf(o.format);
-        if (!left) close = editor.open(host.current!, o, language);
+      .then(async ({ languageOf, open }) => {
+        const language = await languageOf(o.format);
+        if (!left) editor.current = open(host.current!, o, language);
       })
       .catch((e) => setError(e.message));
     return () => {
       left = true;
-      close();
+      editor.current?.close();
+      editor.current = undefined;
     };
   }, [o.before, o.format, o.readOnly && o.after]);
-  return error ? (
+  const element = error ? (
     <p class="bad" role="alert">
       {t.unreachable} {error}
     </p>
   ) : (
     <div class="editor" ref={host} />
   );
+  return { editor, element };
 }
+
+export const Compare = (o: EditorOptions) => useEditor(o).element;

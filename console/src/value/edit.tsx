@@ -1,134 +1,134 @@
 // Changes a value: the difference first, then a save that happens only if nobody was faster.
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { signal } from "@preact/signals";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Bytes, fromText, show, toText } from "../bytes.ts";
 import { count } from "../format.ts";
 import { type Key, putKey } from "../kv.ts";
-import { Dialog, tell, tellError } from "../parts/dialog.tsx";
+import { Dialog, tell } from "../parts/dialog.tsx";
+import { Form, Submit, useForm, useUnsaved } from "../parts/form.tsx";
 import { t } from "../texts/texts.ts";
 import { undoAction } from "../undo/key.tsx";
-import { Compare } from "./compare.tsx";
-import { formOf } from "./editable.ts";
-import type { Format } from "./formats.ts";
-import { maySave, Verdict } from "./verdict.tsx";
+import { ValueField } from "./field.tsx";
+import { type Format, formatOfChange } from "./formats.ts";
+import { joinLines, type Lines, splitLines } from "./lineends.ts";
+import { maySave } from "./verdict.tsx";
 
 /** Drafts stay in this tab until they are saved or dropped. */
-const drafts = new Map<Bytes, { seen: Key; text: string }>();
-export const hasDraft = (key: Bytes) => drafts.has(key);
+const drafts = signal(new Map<Bytes, { seen: Key; lines: Lines }>());
+export const hasDraft = (key: Bytes) => drafts.value.has(key);
 
-/** undo offers to put the old value back, if the key has not changed since. */
+function keepDraft(seen: Key, lines: Lines | undefined): void {
+  const next = new Map(drafts.peek());
+  if (lines) next.set(seen.key, { seen, lines });
+  else next.delete(seen.key);
+  drafts.value = next;
+}
+
+/** DraftGuard lets the browser ask before a reload drops a draft, on whichever page. */
+export function DraftGuard() {
+  useUnsaved(drafts.value.size > 0);
+  return null;
+}
+
+/** tellSaved offers to put the old value back, if the key has not changed since. */
 export function tellSaved(old: Key, revision: number, changed: () => void): void {
   tell(t.saved(count(revision)), old.modified > 0 ? undoAction(old.key, revision, changed) : undefined);
   changed();
 }
 
-export function Edit({
-  of,
-  format,
-  onClose,
-  onSaved,
-}: {
+interface EditProps {
   of: Key;
-  format: Format;
+  /** The format that the user has chosen. */
+  chosen?: Format;
   onClose: () => void;
   onSaved: () => void;
-}) {
-  const draft = drafts.get(of.key);
-  const [seen, setSeen] = useState(draft?.seen ?? of);
-  const text = useRef(draft?.text ?? toText(of.value)!);
-  const [faster, setFaster] = useState<Key | undefined>();
-  const [busy, setBusy] = useState(false);
-  const before = toText(seen.value) ?? "";
-  const form = useMemo(() => formOf(text.current, format), [seen, format]);
-  const shown = useMemo(() => ({ before: form.shown(before), after: form.shown(text.current) }), [form, before]);
-  const [typed, setTyped] = useState(shown.after);
+}
 
-  const save = async () => {
-    if (busy) return;
-    if (text.current === before) return tell(t.nothingChanged);
-    const checked = text.current; // the user can type on while a parser loads
-    setBusy(true);
-    if (!(await maySave(checked, format))) return setBusy(false);
-    try {
-      const outcome = await putKey(seen, fromText(checked));
-      if (outcome.now) {
-        setFaster(outcome.now);
-      } else {
-        drafts.delete(of.key);
-        tellSaved(seen, outcome.revision, onSaved);
-        onClose();
-      }
-    } catch (e) {
-      tellError(e);
-    }
-    setBusy(false);
-  };
-  const latest = useRef(save);
-  latest.current = save;
+export function Edit({ of, chosen, onClose, onSaved }: EditProps) {
+  const [first] = useState(() => drafts.peek().get(of.key) ?? { seen: of, lines: splitLines(toText(of.value)!) });
+  const [seen, setSeen] = useState(first.seen);
+  const [faster, setFaster] = useState<Key | undefined>();
+  const before = useMemo(() => splitLines(toText(seen.value) ?? ""), [seen]);
+  const formatOf = useMemo(() => formatOfChange(of.key, first.seen.value, chosen), []);
+  const colours = useMemo(() => formatOf(first.lines.text), []);
+
+  const form = useForm("edit", first.lines, async (lines, unanswered) => {
+    const text = joinLines(lines);
+    const value = fromText(text);
+    if (faster) return;
+    if (seen.modified > 0 && value === seen.value && unanswered.length === 0) return tell(t.nothingChanged);
+    if (!(await maySave(text, formatOf(text)))) return;
+    const own = unanswered.map((earlier) => fromText(joinLines(earlier)));
+    const outcome = await putKey(seen, value, own);
+    if (outcome.now) return setFaster(outcome.now);
+    keepDraft(seen, undefined);
+    tellSaved(seen, outcome.revision, onSaved);
+    onClose();
+  });
+  useLayoutEffect(() => {
+    const { text, ends } = form.values;
+    keepDraft(seen, seen.modified > 0 && text === before.text && ends === before.ends ? undefined : form.values);
+  }, [form.values, seen]);
+
+  const submit = useRef(form.submit);
+  submit.current = form.submit;
   useEffect(() => {
     const key = (e: KeyboardEvent) => {
       if (!(e.ctrlKey || e.metaKey) || e.key.toLowerCase() !== "s") return;
       e.preventDefault();
-      latest.current();
+      submit.current();
     };
     addEventListener("keydown", key);
     return () => removeEventListener("keydown", key);
   }, []);
 
-  const drop = async () => {
-    drafts.delete(of.key);
+  const drop = () => {
+    keepDraft(seen, undefined);
     onSaved();
     onClose();
   };
-  const compareWithTheirs = async () => {
-    drafts.set(of.key, { seen: faster!, text: text.current });
-    setSeen(faster!);
+  const goOnFrom = (theirs: Key) => {
+    setSeen(theirs);
     setFaster(undefined);
   };
+  const footer = (
+    <footer>
+      {hasDraft(of.key) && (
+        <button type="button" disabled={form.busy} onClick={drop}>
+          {t.dropDraft}
+        </button>
+      )}
+      <button type="button" onClick={onClose}>
+        {t.close}
+      </button>
+      <Submit of={form} disabled={!!faster}>
+        {t.save} <kbd>Ctrl S</kbd>
+      </Submit>
+    </footer>
+  );
   return (
     <Dialog title={t.editKey(show(of.key))} wide changes onClose={onClose}>
       <div class="columns quiet">
         <span>{seen.modified > 0 ? t.oldValue(count(seen.modified)) : t.noOldValue}</span>
         <span>{t.yours}</span>
       </div>
-      <Compare
-        key={seen.modified}
-        before={shown.before}
-        after={shown.after}
-        format={format}
-        label={t.value}
-        onChange={(value) => {
-          text.current = form.stored(value);
-          drafts.set(of.key, { seen, text: text.current });
-          setTyped(value);
-        }}
-      />
-      {faster && (
-        <div class="warning" role="alert">
-          {faster.modified > 0 ? t.somebodyChanged(count(faster.modified)) : t.somebodyDeleted}{" "}
-          {toText(faster.value) !== undefined && (
-            <button type="button" onClick={compareWithTheirs}>
-              {t.compareWithTheirs}
+      <Form of={form} footer={footer}>
+        <ValueField of={form} before={before.text} formatOf={formatOf} colours={colours} autofocus />
+        {faster && (
+          <div class="warning bar" role="alert">
+            {faster.modified > 0 ? t.somebodyChanged(count(faster.modified)) : t.keyIsGone}{" "}
+            {faster.modified === 0 && seen.lease !== "0" && t.againWithoutLease}
+            {toText(faster.value) !== undefined && (
+              <button type="button" onClick={() => goOnFrom(faster)}>
+                {faster.modified > 0 ? t.compareWithTheirs : t.goOnAsNewKey}
+              </button>
+            )}
+            <button type="button" onClick={drop}>
+              {t.dropMine}
             </button>
-          )}{" "}
-          <button type="button" onClick={drop}>
-            {t.dropMine}
-          </button>
-        </div>
-      )}
-      <footer>
-        <Verdict text={typed} format={format} />
-        {hasDraft(of.key) && (
-          <button type="button" onClick={drop}>
-            {t.dropDraft}
-          </button>
+          </div>
         )}
-        <button type="button" onClick={onClose}>
-          {t.close}
-        </button>
-        <button type="button" class="main" disabled={busy || !!faster} onClick={save}>
-          {t.save} <kbd>Ctrl S</kbd>
-        </button>
-      </footer>
+      </Form>
     </Dialog>
   );
 }

@@ -34,13 +34,31 @@ const look = EditorView.theme({
 });
 
 export interface EditorOptions {
-  before: string;
+  before?: string; // without it, the editor is a field with one text
   after: string;
   format: Format;
-  readOnly?: boolean;
-  onChange?: (text: string) => void;
   label: string;
+  readOnly?: boolean;
+  autofocus?: boolean;
+  /** The text cannot change for the moment. */
+  locked?: () => boolean;
+  onChange?: (text: string) => void;
+  /** onPaste returns what is inserted. `around` is the text outside of the selection. */
+  onPaste?: (pasted: string, around: string) => string;
+  /** onCopy returns what the clipboard gets. */
+  onCopy?: (text: string) => string;
 }
+
+export interface Editor {
+  /** replace is one step that the user can take back. */
+  replace: (text: string) => void;
+  close: () => void;
+}
+
+const editorOf = (view: EditorView, close: () => void): Editor => ({
+  replace: (insert) => view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert } }),
+  close,
+});
 
 /** languageOf loads the grammar of one format. */
 export async function languageOf(format: Format): Promise<Extension> {
@@ -61,14 +79,13 @@ export async function languageOf(format: Format): Promise<Extension> {
 }
 
 /** open shows two texts side by side, the older one on the left. On narrow screens they share one column. */
-export function open(host: HTMLElement, o: EditorOptions, language: Extension): () => void {
+export function open(host: HTMLElement, o: EditorOptions, language: Extension): Editor {
   const root = host.shadowRoot ?? host.attachShadow({ mode: "open" });
   const parent = document.createElement("div");
   parent.style.height = "100%";
   root.replaceChildren(parent);
   const shared: Extension = [
     EditorState.lineSeparator.of("\n"), // otherwise each \r is lost
-    EditorView.clipboardInputFilter.of((text) => (o.after.includes("\r") ? text : text.replaceAll("\r\n", "\n"))),
     lineNumbers(),
     highlightSpecialChars(),
     drawSelection(),
@@ -86,21 +103,24 @@ export function open(host: HTMLElement, o: EditorOptions, language: Extension): 
     ? fixed
     : [
         history(),
-        keymap.of([indentWithTab]),
+        o.before === undefined ? [] : keymap.of([indentWithTab]), // in a form, Tab leads to the next field
+        EditorState.changeFilter.of(() => !o.locked?.()),
+        EditorView.clipboardOutputFilter.of((text) => o.onCopy?.(text) ?? text),
+        EditorView.clipboardInputFilter.of((text, state) => {
+          const { from, to } = state.selection.main;
+          return o.onPaste?.(text, state.sliceDoc(0, from) + state.sliceDoc(to)) ?? text;
+        }),
         EditorView.contentAttributes.of({ "aria-label": o.label }),
         EditorView.updateListener.of((u) => u.docChanged && o.onChange?.(u.state.doc.toString())),
       ];
   // Who edits needs all lines.
   const collapseUnchanged = o.readOnly ? { margin: 3, minSize: 12 } : undefined;
-  if (host.clientWidth < 700) {
-    const merge = unifiedMergeView({
-      original: Text.of(o.before.split("\n")),
-      mergeControls: false,
-      collapseUnchanged,
-    });
+  if (o.before === undefined || host.clientWidth < 700) {
+    const original = o.before === undefined ? undefined : Text.of(o.before.split("\n"));
+    const merge = original ? unifiedMergeView({ original, mergeControls: false, collapseUnchanged }) : [];
     const view = new EditorView({ parent, root, doc: o.after, extensions: [shared, own, merge] });
-    if (!o.readOnly) view.focus();
-    return () => view.destroy();
+    if (o.autofocus) view.focus();
+    return editorOf(view, () => view.destroy());
   }
   const view = new MergeView({
     parent,
@@ -112,6 +132,6 @@ export function open(host: HTMLElement, o: EditorOptions, language: Extension): 
   });
   view.dom.style.height = "100%";
   view.dom.style.overflow = "auto";
-  if (!o.readOnly) view.b.focus();
-  return () => view.destroy();
+  if (o.autofocus) view.b.focus();
+  return editorOf(view.b, () => view.destroy());
 }

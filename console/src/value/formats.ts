@@ -17,31 +17,59 @@ const endings: [RegExp, Format][] = [
   [/\.(ini|properties)$/i, "ini"],
 ];
 
-/** detect trusts the ending of a key more than its value, which may be broken or empty. */
+/** detect returns the format in which a stored value is shown. */
 export function detect(value: Bytes, key: Bytes = ""): Format {
   if (isKubernetes(value)) return "kubernetes";
   const text = toText(value);
-  if (text === undefined || /[\0-\x08\x0e-\x1a]/.test(text)) return "hex";
+  return text === undefined || /[\0-\x08\x0e-\x1a]/.test(text) ? "hex" : formatOfText(text, key);
+}
+
+const jsonObject = /^\{\s*(["'}]|\/[/*]|\w+\s*:|$)/;
+const jsonList = /^\[[\s[]*([{"'\]]|$|(-?\d[\d.]*([eE][+-]?\d+)?|true|false|null)\s*(,|[\s\]]*$|\]\s*[,\]]))/;
+const xmlTag = /^<([?!]|[a-z_][\w:.-]*([\s>/]|$))/i;
+const guessFrom = 64 << 10; // characters
+
+/**
+ * formatOfText trusts the ending of a key more than its value. Otherwise it goes by how the text begins, and never
+ * by its validity: the check of the format could then not fail.
+ */
+export function formatOfText(whole: string, key: Bytes): Format {
   const named = endings.find(([ending]) => ending.test(key));
   if (named) return named[1];
-  if (/^\s*[[{]/.test(text) && isJSON(text)) return "json";
-  if (/^\s*<[?!a-z_]/i.test(text) && text.trimEnd().endsWith(">")) return "xml";
+  const text = whole.trimStart().slice(0, guessFrom); // also without a byte order mark
   const sections = sectionFormat(text);
   if (sections) return sections;
-  return /^(---|[\w.-]+:( |$))/m.test(text) && /^(---\s|\s*#|[\w."'/-]+:(\s|$))/.test(text) ? "yaml" : "text";
+  if (jsonObject.test(text) || jsonList.test(text)) return "json";
+  if (xmlTag.test(text)) return "xml";
+  return /^(---|(- )?[\w.-]+:( |$))/m.test(text) && /^(---\s|#|(- )?[\w."'/-]+:(\s|$))/.test(text) ? "yaml" : "text";
+}
+
+/** formatOfChange returns the format in which a new value is checked. The readers of a key expect that of the old one. */
+export function formatOfChange(key: Bytes, old: Bytes, chosen?: Format): (text: string) => Format {
+  if (chosen) return () => (chosen === "hex" || chosen === "kubernetes" ? "text" : chosen);
+  const had = detect(old, key);
+  return (text) => (had === "text" || had === "hex" || had === "kubernetes" ? formatOfText(text, key) : had);
 }
 
 const section = /^(\s*)(\[\[?[\w "'.:-]+\]\]?)(?=\s*([#;].*)?$)/;
 const assignment = /^(\s*)([\w"'.-]+)(\s*=)(?!=)/;
-const tomlValue = /^\s*(["'[{]|(true|false|[+-]?\d[\d_]*(\.\d+)?|\d{4}-\d\d-\d\d\S*)\s*(#.*)?$)/;
+const tomlValue = /^\s*(["'[{]|\d{4}-\d\d-\d\d)/;
+const valueOfBoth = /^\s*(true|false|[+-]?\d[\d_]*(\.\d+)?)\s*(#.*)?$/;
+const option = /^[a-z]+([-_][a-z]+)*\s*$/; // of my.cnf
 
-/** sectionFormat tells TOML from INI by the values: TOML has no text without quotes. */
+/** sectionFormat tells TOML from INI by most of the lines: TOML has no text without quotes, but a broken one may. */
 function sectionFormat(text: string): Format | undefined {
   const lines = text.split(/\r?\n/).filter((line) => !/^\s*([#;]|$)/.test(line));
   const values = lines.filter((line) => assignment.test(line)).map((line) => line.replace(assignment, ""));
   if (!values.some(Boolean) || !(section.test(lines[0]) || assignment.test(lines[0]))) return undefined;
-  const typical = /\s=\s|=["[]/.test(text) && !/^;/m.test(text);
-  return typical && values.every((value) => tomlValue.test(value)) ? "toml" : "ini";
+  if (/^;/m.test(text)) return "ini";
+  if (/^\[\[|= *"""/m.test(text)) return "toml";
+  const ofTOML = values.filter((value) => tomlValue.test(value)).length;
+  const bare = values.filter((value) => !valueOfBoth.test(value)).length - ofTOML;
+  const ofINI = bare + lines.filter((line) => option.test(line)).length;
+  const spaced = / = /.test(text); // files of variables have no spaces, and quotes only where they need them
+  if (ofINI === 0) return spaced || ofTOML > 0 ? "toml" : "ini";
+  return spaced && ofTOML >= ofINI ? "toml" : "ini";
 }
 
 export function isJSON(text: string): boolean {
@@ -53,11 +81,16 @@ export function isJSON(text: string): boolean {
   }
 }
 
+/** compact removes the white space between the elements of a JSON text. */
+export const compact = (json: string): string => json.replace(/("(?:[^"\\]|\\.)*")|\s+/g, "$1");
+
+const deepestIndent = 32; // otherwise the text could grow with the square of its size
+
 /** tidy puts each element of a JSON text on a line of its own. Numbers and strings stay as they are written. */
 export function tidy(json: string): string {
   let out = "";
   let depth = 0;
-  const line = () => `\n${"  ".repeat(depth)}`;
+  const line = () => `\n${"  ".repeat(Math.min(depth, deepestIndent))}`;
   for (const [part] of json.matchAll(/"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|[^\s[\]{},:"]+/g)) {
     if (part === "{" || part === "[") {
       depth++;
@@ -93,7 +126,7 @@ export interface Piece {
   kind?: "name" | "string" | "number" | "word" | "comment";
 }
 
-const jsonParts = /("(?:[^"\\]|\\.)*")(\s*:)?|(-?\d[\d.eE+-]*)|\b(true|false|null)\b/g;
+const jsonParts = /("(?:[^"\\]|\\.)*"?)(\s*:)?|(-?\d[\d.eE+-]*)|\b(true|false|null)\b/g;
 const yamlName = /^(\s*(?:- )*)([\w."'/$-]+)(:)(?=\s|$)/;
 
 const xmlParts = /(<!--.*?(?:-->|$))|(<[/?]?[\w:.-]+|[/?]?>)|("[^"<]*")/g;

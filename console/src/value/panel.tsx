@@ -1,5 +1,5 @@
 // One key: its value, who changed it, who watches it, and who may.
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { num } from "../api.ts";
 import { type Bytes, fromArray, shellQuote, show, toArray, toText } from "../bytes.ts";
 import { editing, leaderless, report } from "../cluster.ts";
@@ -8,17 +8,20 @@ import { type Key, deleteKey, lookAt, putKey } from "../kv.ts";
 import { useLoad } from "../load.ts";
 import { LeaseLink, WatcherTable } from "../pages/live.tsx";
 import { MayI } from "../pages/access.tsx";
-import { ask, tell, tellError } from "../parts/dialog.tsx";
+import { ask, tell } from "../parts/dialog.tsx";
+import { tellNotChanged } from "../parts/form.tsx";
 import { type Action, Choice, Empty, Load, Menu, Tabs, copy } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { undoAction } from "../undo/key.tsx";
 import { Edit, hasDraft, tellSaved } from "./edit.tsx";
-import { type Format, detect, formats } from "./formats.ts";
+import { type Format, detect, formatOfChange, formats } from "./formats.ts";
 import { History } from "./history.tsx";
+import { maySave } from "./verdict.tsx";
 import { ValueView, download } from "./view.tsx";
 
 const readEvery = 1000;
+const largestFile = 64 << 20; // a member takes far less, unless its operator has raised the limit
 
 export function KeyPanel({ key_ }: { key_: Bytes }) {
   const { tab = "value" } = route.value.params;
@@ -48,6 +51,8 @@ export function KeyPanel({ key_ }: { key_: Bytes }) {
     ...(report.value?.auth_enabled ? [{ id: "access", name: t.pages.access, to: to("access") }] : []),
   ];
   const close = () => change({ k: undefined, tab: undefined });
+  // The editor stays open whatever becomes of the key.
+  const [edited, setEdited] = useState<Edited | undefined>();
   return (
     <section class="panel" aria-label={show(key_)} onKeyDown={(e) => e.key === "Escape" && close()}>
       <header>
@@ -75,24 +80,46 @@ export function KeyPanel({ key_ }: { key_: Bytes }) {
                   {t.mayBeOld}
                 </p>
               )}
-              <Value k={k} changed={found.refresh} close={close} />
+              <Value k={k} changed={found.refresh} close={close} edit={setEdited} />
             </>
           )}
         </Load>
       )}
+      {edited && <Edit {...edited} onClose={() => setEdited(undefined)} onSaved={found.refresh} />}
     </section>
   );
 }
 
-function Value({ k, changed, close }: { k: Key; changed: () => void; close: () => void }) {
-  const [choice, setChoice] = useState<Format | "">("");
-  const [open, setOpen] = useState(false);
-  const own = detect(k.value, k.key);
-  const format = choice || own;
-  const text = toText(k.value) !== undefined;
+interface Edited {
+  of: Key;
+  chosen?: Format;
+}
+
+interface ValueProps {
+  k: Key;
+  changed: () => void;
+  close: () => void;
+  edit: (what: Edited) => void;
+}
+
+function Value({ k, changed, close, edit }: ValueProps) {
+  const [chosen, setChosen] = useState<Format | undefined>();
+  const [own, text] = useMemo(() => [detect(k.value, k.key), toText(k.value) !== undefined] as const, [k.value]);
+  const format = chosen ?? own;
   const maySee = editing.value;
-  useEffect(() => setChoice(""), [k.key]);
-  if (k.modified === 0) return <Empty>{t.noSuchKey}</Empty>;
+  const isEditable = hasDraft(k.key) || (k.modified > 0 && text && own !== "kubernetes");
+  const editButton = maySee && isEditable && (
+    <button type="button" data-key="e" onClick={() => edit({ of: k, chosen })}>
+      {hasDraft(k.key) ? t.editDraft : t.edit}
+    </button>
+  );
+  if (k.modified === 0) {
+    return (
+      <Empty>
+        {t.noSuchKey} {editButton}
+      </Empty>
+    );
+  }
 
   const remove = async () => {
     if (!(await ask(t.deleteQ(show(k.key)), t.deleteText, t.deleteKey, true))) return;
@@ -105,7 +132,7 @@ function Value({ k, changed, close }: { k: Key; changed: () => void; close: () =
       tell(t.deleted, undoAction(k.key, outcome.revision, changed));
       close();
     } catch (e) {
-      tellError(e);
+      tellNotChanged(e);
     }
   };
   const actions: Action[] = [
@@ -115,7 +142,7 @@ function Value({ k, changed, close }: { k: Key; changed: () => void; close: () =
     { name: t.download, run: () => download([toArray(k.value)], "value.bin") },
     ...(maySee
       ? [
-          { name: t.upload, run: () => upload(k, changed) },
+          { name: t.upload, run: () => upload(k, chosen, changed) },
           { name: t.deleteKey, run: remove, bad: true },
         ]
       : []),
@@ -133,47 +160,38 @@ function Value({ k, changed, close }: { k: Key; changed: () => void; close: () =
         <Choice
           label={t.format}
           value={format}
-          onChange={(f) => setChoice(f as Format)}
+          onChange={(f) => setChosen(f as Format)}
           options={[...(own === "kubernetes" ? ["kubernetes" as const] : []), ...formats].map((f) => [f, t.formats[f]])}
         />
-        {maySee && text && own !== "kubernetes" && (
-          <button type="button" data-key="e" onClick={() => setOpen(true)}>
-            {hasDraft(k.key) ? t.editDraft : t.edit}
-          </button>
-        )}
+        {editButton}
         <button type="button" hidden data-key="c" onClick={() => copy(show(k.key))} />
         <button type="button" hidden data-key="C" onClick={() => copy(`cairn ctl get -- ${shellQuote(k.key)}`)} />
         <Menu label={t.more} actions={actions} />
       </div>
       {own === "kubernetes" && format === "kubernetes" && <p class="quiet">{t.decoded}</p>}
       <ValueView key={`${k.key} ${format}`} value={k.value} format={format} />
-      {open && (
-        <Edit
-          of={k}
-          format={format === "hex" || format === "kubernetes" ? "text" : format}
-          onClose={() => setOpen(false)}
-          onSaved={changed}
-        />
-      )}
     </>
   );
 }
 
 /** upload replaces the value by a file: the way to change values that are no text. */
-function upload(k: Key, changed: () => void): void {
+function upload(k: Key, chosen: Format | undefined, changed: () => void): void {
   const input = document.createElement("input");
   input.type = "file";
   input.onchange = async () => {
     const file = input.files?.[0];
     if (!file) return;
+    if (file.size > largestFile) return tell(t.fileTooLarge(size(file.size)), undefined, true);
     try {
       const value = fromArray(new Uint8Array(await file.arrayBuffer()));
       if (!(await ask(t.uploadQ, t.bytesOf(count(k.value.length), count(value.length)), t.replaceValue))) return;
+      const text = toText(value);
+      if (!(await maySave(text, formatOfChange(k.key, k.value, chosen)(text ?? "")))) return;
       const outcome = await putKey(k, value);
       if (outcome.now) tell(t.changedMeanwhile, undefined, true);
       else tellSaved(k, outcome.revision, changed);
     } catch (e) {
-      tellError(e);
+      tellNotChanged(e);
     }
   };
   input.click();

@@ -6,15 +6,20 @@ import { t } from "../texts/texts.ts";
 import { check, isChecked } from "./check.ts";
 import type { Format } from "./formats.ts";
 
-const typingPause = 200; // milliseconds
+/** A parser keeps the page busy, so a larger text is checked only when it is saved. */
+const checkedWhileTyping = 128 << 10; // characters
 
 interface Complaint {
   title: string;
   detail: string;
 }
 
-async function complaintAbout(text: string, format: Format): Promise<Complaint | undefined> {
+/** TOML 1.1 allows things that the readers of 1.0 refuse. */
+const validName = (format: Format) => (format === "toml" ? "TOML 1.1" : t.formats[format]);
+
+async function complaintAbout(text: string | undefined, format: Format): Promise<Complaint | undefined> {
   const name = t.formats[format];
+  if (text === undefined) return isChecked(format) ? { title: t.notChecked(name), detail: t.notUTF8 } : undefined;
   try {
     const problem = await check(text, format);
     return problem && { title: t.notValid(name, String(problem.line)), detail: reveal(problem.message) };
@@ -23,8 +28,8 @@ async function complaintAbout(text: string, format: Format): Promise<Complaint |
   }
 }
 
-/** maySave asks the user about a text that is not known to be valid. */
-export async function maySave(text: string, format: Format): Promise<boolean> {
+/** maySave asks the user about a text that is not known to be valid. It is undefined for bytes that are no text. */
+export async function maySave(text: string | undefined, format: Format): Promise<boolean> {
   const complaint = await complaintAbout(text, format);
   if (!complaint) return true;
   const explanation = (
@@ -37,24 +42,23 @@ export async function maySave(text: string, format: Format): Promise<boolean> {
 }
 
 export function Verdict({ text, format }: { text: string; format: Format }) {
-  const [result, setResult] = useState<{ complaint?: Complaint }>();
+  const [result, setResult] = useState<{ format: Format; complaint?: Complaint }>();
+  const isLarge = text.length > checkedWhileTyping;
   useEffect(() => {
     let current = true;
-    const timer = setTimeout(async () => {
-      const complaint = await complaintAbout(text, format);
-      if (current) setResult({ complaint });
-    }, typingPause);
-    return () => {
-      current = false;
-      clearTimeout(timer);
-    };
+    if (!isLarge) complaintAbout(text, format).then((complaint) => current && setResult({ format, complaint }));
+    return () => void (current = false);
   }, [text, format]);
-  const complaint = result?.complaint;
+  const complaint = isLarge ? undefined : result?.complaint;
+  const says = () => {
+    if (!isChecked(format)) return "";
+    if (isLarge) return t.checkedAtSave(t.formats[format]);
+    if (result?.format !== format) return "";
+    return complaint ? `${complaint.title} · ${complaint.detail}` : t.valid(validName(format));
+  };
   return (
-    <span class={complaint ? "bad grow" : "quiet grow"} role="status">
-      {complaint
-        ? [complaint.title, complaint.detail].filter(Boolean).join(" · ")
-        : result && isChecked(format) && t.valid(t.formats[format])}
+    <span class={complaint ? "verdict bad" : "verdict quiet"} role="status">
+      {says()}
     </span>
   );
 }

@@ -35,7 +35,7 @@ const pair = (name) => ({ cert: file(name), key: file(`${name}-key`) });
  * open opens a view of the console in a new tab without a past. root is signed in, unless signedIn is false.
  * m3 needs a certificate: that of "ann", or "client", which names no user.
  */
-export async function open(hash = "", { member = members[0], signedIn = true, certificate, before, ...options } = {}) {
+export async function open(hash = "", { member = members[0], signedIn = true, certificate, before, clock, ...options } = {}) {
   const context = await browser.newContext({
     viewport: { width: 1440, height: 860 }, locale: "en-GB", colorScheme: "light", ignoreHTTPSErrors: true,
     clientCertificates: certificate && [{ origin: members[2], ...pair(certificate) }], ...options,
@@ -44,6 +44,7 @@ export async function open(hash = "", { member = members[0], signedIn = true, ce
     await context.addInitScript((token) => location.host && sessionStorage.setItem("cairn-token", token), token);
   }
   if (before) await context.addInitScript(before);
+  if (clock) await context.clock.install();
   const page = await context.newPage();
   context.setDefaultTimeout(patience);
   page.on("pageerror", (e) => {
@@ -65,6 +66,19 @@ export async function open(hash = "", { member = members[0], signedIn = true, ce
 export async function editing(page) {
   await page.getByRole("button", { name: "Editing: off" }).click();
   await page.getByRole("button", { name: "EDITING", exact: true }).waitFor();
+}
+
+/**
+ * polls lets a page that was opened with `clock` ask for the state of the cluster n times, and for the path `also`.
+ * It ends when the page has drawn the answers.
+ */
+export async function polls(page, n, also) {
+  for (let i = 0; i < n; i++) {
+    const answers = ["inspect/cluster", also].filter(Boolean).map((path) =>
+      page.waitForResponse((r) => r.url().includes(path)).then((r) => r.finished()));
+    await Promise.all([...answers, page.clock.fastForward(also ? 5000 : 2000)]);
+    await page.evaluate(() => new Promise(requestAnimationFrame));
+  }
 }
 
 /** confirm presses a button of a dialog that names the cluster. */

@@ -104,7 +104,7 @@ test("an edit changes only what was typed", async () => {
   for (const [i, [old, line, want]] of [
     ["a=1\r\nb=2\r\n", "b=2", "a=1\r\nb=27\r\n"],
     ["a\rx\r\nb=2\n", "b=2", "a\rx\r\nb=27\n"],
-    ['{"a":"x y","b":2.0}', '"b": 2.0', '{"a":"x y","b":2.07}'],
+    ['{"a":"x y", "b":2.0\n}', '"b":2.0', '{"a":"x y", "b":2.07\n}'],
   ].entries()) {
     await put(`ends${i}`, old);
     const page = await open(`keys?k=ends${i}`);

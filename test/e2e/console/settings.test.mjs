@@ -51,7 +51,7 @@ for (const [format, value, broken] of [
     page.on("response", (r) => r.url().endsWith(".js") && scripts.push(r.text()));
     await editing(page);
     await page.getByRole("button", { name: "Edit", exact: true }).click();
-    await page.getByText(`Valid ${format}`, { exact: true }).waitFor();
+    await page.getByText(new RegExp(`^Valid ${format}`)).waitFor();
     const loaded = (await Promise.all(scripts)).join("");
     assert.equal(loaded.includes("Map keys must be unique"), format === "YAML", "a parser is loaded only when it is needed");
     await page.locator(".cm-merge-b .cm-line span").first().waitFor(); // it is highlighted
