@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn"
+
+	"github.com/cairn-kv/cairn/internal/base/bytesize"
 )
 
 // grpcProxy has the options of "cairn grpc-proxy start".
@@ -97,10 +99,11 @@ func (g *grpcProxy) flags(f *pflag.FlagSet) {
 	f.StringVar(&cfg.TLSMaxVersion, "tls-max-version", cfg.TLSMaxVersion,
 		"highest `version` of TLS. If empty, no limit")
 
-	f.IntVar(&to.MaxSendBytes, "max-send-bytes", cfg.MaxRequestBytes,
-		"largest size of a request to a member, in `bytes`")
-	f.IntVar(&to.MaxRecvBytes, "max-recv-bytes", math.MaxInt32,
-		"largest size of a response of a member, in `bytes`")
+	to.MaxSendBytes, to.MaxRecvBytes = cfg.MaxRequestBytes, math.MaxInt32
+	f.Var(bytesize.NewFlag(&to.MaxSendBytes), "max-send-bytes",
+		"largest `size` of a request to a member, in bytes or such as 4MiB")
+	f.Var(bytesize.NewFlag(&to.MaxRecvBytes), "max-recv-bytes",
+		"largest `size` of a response of a member, in bytes or such as 64MiB")
 	f.Uint32Var(&cfg.MaxConcurrentStreams, "max-concurrent-streams",
 		cfg.MaxConcurrentStreams, "largest `number` of concurrent calls on a connection")
 	f.DurationVar(&to.KeepaliveTime, "dial-keepalive-time", 0,

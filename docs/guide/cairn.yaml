@@ -211,7 +211,7 @@
 # Limits of requests and connections
 # ----------------------------------
 
-# Maximum size of a request in bytes.
+# Maximum size of a request, in bytes or with a unit such as 4MiB.
 #max-request-bytes: 1572864
 
 # Maximum number of operations in a transaction.
@@ -256,7 +256,7 @@
 # keys and leases. all: also reads.
 #audit-log-level: writes
 
-# Rotate the audit log when it reaches this size, in MiB.
+# Rotate the audit log when it reaches this size, in MiB or with a unit such as 1GiB.
 #audit-log-max-size: 100
 
 # Number of rotated audit logs to keep.

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc/grpclog"
+
+	"github.com/cairn-kv/cairn/internal/base/bytesize"
 )
 
 // globals has the flags that every command takes.
@@ -62,9 +64,9 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 		"keepalive time for client connections")
 	f.DurationVar(&g.keepAliveTimeout, "keepalive-timeout", 6*time.Second,
 		"keepalive timeout for client connections")
-	f.IntVar(&g.maxRequestBytes, "max-request-bytes", 0,
+	f.Var(bytesize.NewFlag(&g.maxRequestBytes), "max-request-bytes",
 		"client-side request send limit in bytes (if 0, it defaults to 2.0 MiB (2 * 1024 * 1024).)")
-	f.IntVar(&g.maxRecvBytes, "max-recv-bytes", 0,
+	f.Var(bytesize.NewFlag(&g.maxRecvBytes), "max-recv-bytes",
 		"client-side response receive limit in bytes (if 0, it defaults to \"math.MaxInt32\")")
 	f.BoolVar(&g.insecureTransport, "insecure-transport", true,
 		"disable transport security for client connections")

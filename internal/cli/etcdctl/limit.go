@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/bytesize"
 )
 
 func (a *app) limitCommand() *cobra.Command {
@@ -78,11 +79,11 @@ func (a *app) limitSet() *cobra.Command {
 		{"read-burst", &l.ReadBurst,
 			"largest number of reads at once, if it differs from the number per second"},
 		{"max-keys", &l.MaxKeys, "largest number of keys below the prefix"},
-		{"max-bytes", &l.MaxBytes,
-			"largest size in bytes of the keys below the prefix and their values"},
 	} {
 		cmd.Flags().Int64Var(f.to, f.name, 0, f.help+"; 0 for no limit")
 	}
+	cmd.Flags().Var(bytesize.NewFlag(&l.MaxBytes), "max-bytes",
+		"largest size of the keys below the prefix and their values, such as 50MB; 0 for no limit")
 	return cmd
 }
 

@@ -11,8 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
-
+	"github.com/cairn-kv/cairn/internal/base/bytesize"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
 )
@@ -151,13 +150,7 @@ func same(s string) string { return s }
 // size is a number of bytes, which may have a unit.
 func size(p *int64) value {
 	format := func(n int64) string { return strconv.FormatInt(n, 10) }
-	return bound(kindSize, p, format, func(s string) (int64, error) {
-		n, err := humanize.ParseBytes(s)
-		if err != nil || int64(n) < 0 {
-			return 0, errors.New("a size such as 512MiB or 8GB is expected")
-		}
-		return int64(n), nil
-	})
+	return bound(kindSize, p, format, bytesize.Parse)
 }
 
 func text(p *string) value {
@@ -217,16 +210,19 @@ func unsigned(p *int) value {
 	return v
 }
 
-// numberOrSize is a number of etcd that may also have a unit, as the sizes of cairn do.
-func numberOrSize(p *int64) value {
-	v := number(p)
+// orSize lets a number also be a size with a unit. The number counts pieces of so many bytes.
+func orSize(v value, piece int64) value {
 	parse := v.set
 	v.set = func(s string) error {
 		err := parse(s)
-		if err != nil && strings.HasSuffix(s, "B") && !strings.Contains(s, ",") {
-			return size(p).set(s)
+		if err == nil || !strings.HasSuffix(s, "B") {
+			return err
 		}
-		return err
+		n, err := bytesize.Parse(s)
+		if err != nil {
+			return err
+		}
+		return parse(strconv.FormatInt(n/piece, 10))
 	}
 	return v
 }

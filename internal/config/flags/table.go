@@ -133,7 +133,7 @@ func (t *table) cluster(c *config.Config) {
 
 func (t *table) space(c *config.Config) {
 	t.group = "Disk space and history"
-	t.add("quota-backend-bytes", numberOrSize(&c.QuotaBackendBytes),
+	t.add("quota-backend-bytes", orSize(number(&c.QuotaBackendBytes), 1),
 		"Maximum size of the database, in bytes or with a unit such as 8GiB. When it is reached, "+
 			"writes fail. 0 means 2 GiB, a negative number no limit.")
 	t.add("memory-limit", size(&c.MemoryLimit),
@@ -150,8 +150,8 @@ func (t *table) space(c *config.Config) {
 
 func (t *table) limits(c *config.Config) {
 	t.group = "Limits of requests and connections"
-	t.add("max-request-bytes", unsigned(&c.MaxRequestBytes),
-		"Maximum size of a request in bytes.")
+	t.add("max-request-bytes", orSize(unsigned(&c.MaxRequestBytes), 1),
+		"Maximum size of a request, in bytes or with a unit such as 4MiB.")
 	t.add("max-txn-ops", unsigned(&c.MaxTxnOps),
 		"Maximum number of operations in a transaction.")
 	t.add("max-concurrent-streams", count(&c.MaxConcurrentStreams, 32),
@@ -183,8 +183,8 @@ func (t *table) users(c *config.Config) {
 	t.add("audit-log-level", text(&c.AuditLog.Level),
 		"What to record. admin: changes of users, roles and members, and backups. "+
 			"writes: also writes of keys and leases. all: also reads.")
-	t.add("audit-log-max-size", number(&c.AuditLog.MaxSize),
-		"Rotate the audit log when it reaches this size, in MiB.")
+	t.add("audit-log-max-size", orSize(number(&c.AuditLog.MaxSize), 1<<20),
+		"Rotate the audit log when it reaches this size, in MiB or with a unit such as 1GiB.")
 	t.add("audit-log-max-backups", number(&c.AuditLog.MaxBackups),
 		"Number of rotated audit logs to keep.")
 	t.add("audit-log-max-age", number(&c.AuditLog.MaxAge),
