@@ -204,7 +204,8 @@ func (l *Local) run(ctx context.Context) {
 			l.Logger.Warn(`--history-keep has no effect until "cairn upgrade finish"`)
 		}
 		to := v.KV.CompactRev()
-		if stops || time.Since(saved) >= max(fileEvery, l.Keep/usualFiles) {
+		due := time.Since(saved) >= max(fileEvery, l.Keep/usualFiles)
+		if stops || due || v.Endings.Crowded(l.unsaved.Load()) {
 			to, saved = v.KV.Rev(), time.Now()
 		}
 		more, err := l.step(to)

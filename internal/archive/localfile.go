@@ -33,6 +33,7 @@ type localFile struct {
 	Written  time.Time        `json:"written"`
 	Position history.Position `json:"position"` // of the member then
 	Times    []period         `json:"times"`
+	Endings  []byte           `json:"endings,omitempty"` // see packEndings
 	size     int64
 	birth    birth
 }
@@ -60,6 +61,9 @@ func (l *Local) save(v *machine.View) (err error) {
 		return err
 	}
 	f.Times = l.times.between(f.From.Main, f.Next.Main)
+	if f.Endings, err = packEndings(v.Endings.Between(f.From.Main, f.Next.Main)); err != nil {
+		return err
+	}
 	data := bytes.NewBuffer(appendChecked(nil, f))
 	if err := (Keys{}).seal(data, func(w io.Writer) error {
 		_, err := w.Write(plain)
@@ -73,7 +77,7 @@ func (l *Local) save(v *machine.View) (err error) {
 	if err := replaceFile(l.path(f.From), data.Bytes()); err != nil {
 		return err
 	}
-	f.Times, f.size = nil, int64(data.Len())
+	f.Times, f.Endings, f.size = nil, nil, int64(data.Len())
 	l.files, l.next = append(l.files, f), f.Next
 	l.bytes.Add(f.size)
 	return nil
@@ -131,7 +135,7 @@ func (l *Local) load() error {
 		if f != nil && l.path(f.From) == path &&
 			(files == nil || f.Next == files[len(files)-1].From) {
 			next = next.before(f.Written, l.keep()/gapsInKeep)
-			f.birth = next
+			f.birth, f.Endings = next, nil
 			files = append(files, f)
 		} else {
 			unusable = append(unusable, path)

@@ -108,11 +108,18 @@ func (l *Local) fileWith(v *machine.View, at wire.Rev) (*localFile, error) {
 	case at.Compare(l.next) >= 0:
 		return nil, nil // the compaction waits
 	default:
-		return l.files[sort.Search(len(l.files), func(i int) bool {
-			return l.files[i].Next.Compare(at) > 0
-		})], nil
+		return l.fileUpTo(at), nil
 	}
 	return nil, gone
+}
+
+// fileUpTo returns the first file that ends after a place, or nil. The caller holds the mutex.
+func (l *Local) fileUpTo(at wire.Rev) *localFile {
+	i := sort.Search(len(l.files), func(i int) bool { return l.files[i].Next.Compare(at) > 0 })
+	if i == len(l.files) {
+		return nil
+	}
+	return l.files[i]
 }
 
 // readDatabase is Changes for those that no compaction has removed.

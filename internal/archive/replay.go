@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -19,7 +20,8 @@ const (
 type Write struct {
 	Time     time.Time // up to a second after the write; zero if it is not known
 	Revision int64
-	User     string // empty without authentication
+	User     string        // empty without authentication, and for what a member does by itself
+	Cause    endings.Cause // set if it has deleted keys
 	// Changes has one change for each key. It is valid only during the call that gets the Write.
 	Changes iter.Seq[wire.Change]
 }
@@ -32,7 +34,7 @@ func Replay(m *machine.Machine, entries []*raftpb.Entry, at time.Time,
 		eff := machine.Effects{Postpone: true, Results: make([]machine.Result, 0, len(entries))}
 		n, err := m.ApplyPart(entries, &eff)
 		if err == nil && each != nil {
-			err = tellWrites(entries[:n], &eff, at, each)
+			err = tellWrites(entries[:n], &eff, m.View().Endings, at, each)
 		}
 		if err == nil {
 			err = tidy(m)
@@ -46,7 +48,8 @@ func Replay(m *machine.Machine, entries []*raftpb.Entry, at time.Time,
 }
 
 func tellWrites(
-	entries []*raftpb.Entry, eff *machine.Effects, at time.Time, each func(Write) error,
+	entries []*raftpb.Entry, eff *machine.Effects, ended endings.List, at time.Time,
+	each func(Write) error,
 ) error {
 	results, changes := eff.Results, eff.Changes
 	for _, e := range entries {
@@ -59,7 +62,12 @@ func tellWrites(
 		}
 		if n > 0 {
 			c, _ := wire.ParseCommand(e.Data) // Apply has parsed it before
-			if err := each(Write{at, result.Rev, c.User, byKey(changes[:n])}); err != nil {
+			w := Write{Time: at, Revision: result.Rev, User: c.User, Changes: byKey(changes[:n])}
+			if result.Ended {
+				e := ended.At(result.Rev)
+				w.Cause, w.User = e.Cause, e.User
+			}
+			if err := each(w); err != nil {
 				return err
 			}
 		}

@@ -37,6 +37,7 @@ var habits = []habit{
 	{"jobs with cairn's client", 2 * time.Minute, runCairnJob},
 	{"services of v2", time.Minute, registerInV2},
 	{"services with curl", 2 * time.Minute, registerAtURL},
+	{"keys that end in each way", 20 * time.Second, endKeysInTurn},
 	{"users", 5 * time.Minute, addAndDeleteUser},
 	{"monitoring", 5 * time.Minute, monitor},
 	{"backups", 10 * time.Minute, saveBackup},
@@ -214,6 +215,16 @@ func (l *life) logIn(ctx context.Context, user string) error {
 	}
 	_, err = k.Get(ctx, user)
 	return err
+}
+
+// endKeysInTurn fills the list of endings, which joins equal ones.
+func endKeysInTurn(ctx context.Context, l *life, n int) error {
+	ways := []inspectpb.Version_Ending{inspectpb.Version_REVOKED, inspectpb.Version_DELETED,
+		inspectpb.Version_EXPIRED}
+	if !endKey(ctx, l.cairn, fmt.Sprint("ending/", n), ways[n%len(ways)]) {
+		return errors.New("a call has failed")
+	}
+	return nil
 }
 
 // monitor does what probes and the web console do.

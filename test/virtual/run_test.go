@@ -50,6 +50,7 @@ func carryOut(t *testing.T, p plan) record {
 	r.keepOldPassword()
 	checkCaches := r.keepCaches()
 	checkLastingKey := r.keepReadingLastingKey()
+	checkEndings := r.keepEndingKeys()
 	time.Sleep(3 * time.Second)
 	for _, f := range p.faults {
 		r.suffer(f)
@@ -60,6 +61,7 @@ func carryOut(t *testing.T, p plan) record {
 	checkCaches()
 	checkLastingKey()
 	r.checkData()
+	checkEndings()
 	r.checkTimes()
 	r.misreadLastPut()
 	return r.record

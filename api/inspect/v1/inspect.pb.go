@@ -85,6 +85,62 @@ func (Order) EnumDescriptor() ([]byte, []int) {
 	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{0}
 }
 
+// Ending says how a key has ended.
+type Version_Ending int32
+
+const (
+	Version_UNKNOWN     Version_Ending = 0 // no member remembers it, or the version is no deletion
+	Version_DELETED     Version_Ending = 1
+	Version_REVOKED     Version_Ending = 2 // a client has revoked its lease
+	Version_EXPIRED     Version_Ending = 3 // nobody has renewed its lease
+	Version_LEASE_ENDED Version_Ending = 4 // revoked or expired: the entry of an etcd does not tell which
+)
+
+// Enum value maps for Version_Ending.
+var (
+	Version_Ending_name = map[int32]string{
+		0: "UNKNOWN",
+		1: "DELETED",
+		2: "REVOKED",
+		3: "EXPIRED",
+		4: "LEASE_ENDED",
+	}
+	Version_Ending_value = map[string]int32{
+		"UNKNOWN":     0,
+		"DELETED":     1,
+		"REVOKED":     2,
+		"EXPIRED":     3,
+		"LEASE_ENDED": 4,
+	}
+)
+
+func (x Version_Ending) Enum() *Version_Ending {
+	p := new(Version_Ending)
+	*p = x
+	return p
+}
+
+func (x Version_Ending) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Version_Ending) Descriptor() protoreflect.EnumDescriptor {
+	return file_api_inspect_v1_inspect_proto_enumTypes[1].Descriptor()
+}
+
+func (Version_Ending) Type() protoreflect.EnumType {
+	return &file_api_inspect_v1_inspect_proto_enumTypes[1]
+}
+
+func (x Version_Ending) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Version_Ending.Descriptor instead.
+func (Version_Ending) EnumDescriptor() ([]byte, []int) {
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{21, 0}
+}
+
 // Delivery says what has become of WatchersPage.newest.
 type Watcher_Delivery int32
 
@@ -125,11 +181,11 @@ func (x Watcher_Delivery) String() string {
 }
 
 func (Watcher_Delivery) Descriptor() protoreflect.EnumDescriptor {
-	return file_api_inspect_v1_inspect_proto_enumTypes[1].Descriptor()
+	return file_api_inspect_v1_inspect_proto_enumTypes[2].Descriptor()
 }
 
 func (Watcher_Delivery) Type() protoreflect.EnumType {
-	return &file_api_inspect_v1_inspect_proto_enumTypes[1]
+	return &file_api_inspect_v1_inspect_proto_enumTypes[2]
 }
 
 func (x Watcher_Delivery) Number() protoreflect.EnumNumber {
@@ -2094,7 +2150,7 @@ type Version struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	Time          int64                  `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"` // Unix time in milliseconds; 0 if unknown
-	User          string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`  // from the audit log; for root, and for the user itself
+	User          string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`  // for root, and for the user itself; of a put, from the audit log
 	Address       string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
 	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"` // that the user gave
 	Size          int64                  `protobuf:"varint,6,opt,name=size,proto3" json:"size,omitempty"`
@@ -2102,6 +2158,8 @@ type Version struct {
 	Value         []byte                 `protobuf:"bytes,8,opt,name=value,proto3" json:"value,omitempty"`
 	Lease         int64                  `protobuf:"varint,9,opt,name=lease,proto3" json:"lease,omitempty"`
 	Version       int64                  `protobuf:"varint,10,opt,name=version,proto3" json:"version,omitempty"`
+	Ending        Version_Ending         `protobuf:"varint,11,opt,name=ending,proto3,enum=cairn.inspect.v1.Version_Ending" json:"ending,omitempty"`
+	OtherUser     bool                   `protobuf:"varint,12,opt,name=other_user,json=otherUser,proto3" json:"other_user,omitempty"` // has ended the key, and the caller may not see the name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2204,6 +2262,20 @@ func (x *Version) GetVersion() int64 {
 		return x.Version
 	}
 	return 0
+}
+
+func (x *Version) GetEnding() Version_Ending {
+	if x != nil {
+		return x.Ending
+	}
+	return Version_UNKNOWN
+}
+
+func (x *Version) GetOtherUser() bool {
+	if x != nil {
+		return x.OtherUser
+	}
+	return false
 }
 
 type WatchersRequest struct {
@@ -3556,7 +3628,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\vHistoryPage\x125\n" +
 	"\bversions\x18\x01 \x03(\v2\x19.cairn.inspect.v1.VersionR\bversions\x12\x1c\n" +
 	"\tcompacted\x18\x02 \x01(\x03R\tcompacted\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more\"\xf3\x01\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"\x9b\x03\n" +
 	"\aVersion\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x12\n" +
@@ -3568,7 +3640,16 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x05value\x18\b \x01(\fR\x05value\x12\x14\n" +
 	"\x05lease\x18\t \x01(\x03R\x05lease\x12\x18\n" +
 	"\aversion\x18\n" +
-	" \x01(\x03R\aversion\"V\n" +
+	" \x01(\x03R\aversion\x128\n" +
+	"\x06ending\x18\v \x01(\x0e2 .cairn.inspect.v1.Version.EndingR\x06ending\x12\x1d\n" +
+	"\n" +
+	"other_user\x18\f \x01(\bR\totherUser\"M\n" +
+	"\x06Ending\x12\v\n" +
+	"\aUNKNOWN\x10\x00\x12\v\n" +
+	"\aDELETED\x10\x01\x12\v\n" +
+	"\aREVOKED\x10\x02\x12\v\n" +
+	"\aEXPIRED\x10\x03\x12\x0f\n" +
+	"\vLEASE_ENDED\x10\x04\"V\n" +
 	"\x0fWatchersRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +
@@ -3702,108 +3783,110 @@ func file_api_inspect_v1_inspect_proto_rawDescGZIP() []byte {
 	return file_api_inspect_v1_inspect_proto_rawDescData
 }
 
-var file_api_inspect_v1_inspect_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_api_inspect_v1_inspect_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
 var file_api_inspect_v1_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_api_inspect_v1_inspect_proto_goTypes = []any{
 	(Order)(0),              // 0: cairn.inspect.v1.Order
-	(Watcher_Delivery)(0),   // 1: cairn.inspect.v1.Watcher.Delivery
-	(*ClusterRequest)(nil),  // 2: cairn.inspect.v1.ClusterRequest
-	(*ClusterReport)(nil),   // 3: cairn.inspect.v1.ClusterReport
-	(*Reserves)(nil),        // 4: cairn.inspect.v1.Reserves
-	(*Joiner)(nil),          // 5: cairn.inspect.v1.Joiner
-	(*Member)(nil),          // 6: cairn.inspect.v1.Member
-	(*Series)(nil),          // 7: cairn.inspect.v1.Series
-	(*Timeline)(nil),        // 8: cairn.inspect.v1.Timeline
-	(*Finding)(nil),         // 9: cairn.inspect.v1.Finding
-	(*Happening)(nil),       // 10: cairn.inspect.v1.Happening
-	(*TreeRequest)(nil),     // 11: cairn.inspect.v1.TreeRequest
-	(*TreePage)(nil),        // 12: cairn.inspect.v1.TreePage
-	(*Child)(nil),           // 13: cairn.inspect.v1.Child
-	(*Rate)(nil),            // 14: cairn.inspect.v1.Rate
-	(*KeysRequest)(nil),     // 15: cairn.inspect.v1.KeysRequest
-	(*KeysPage)(nil),        // 16: cairn.inspect.v1.KeysPage
-	(*Row)(nil),             // 17: cairn.inspect.v1.Row
-	(*SearchRequest)(nil),   // 18: cairn.inspect.v1.SearchRequest
-	(*SearchBatch)(nil),     // 19: cairn.inspect.v1.SearchBatch
-	(*Hit)(nil),             // 20: cairn.inspect.v1.Hit
-	(*HistoryRequest)(nil),  // 21: cairn.inspect.v1.HistoryRequest
-	(*HistoryPage)(nil),     // 22: cairn.inspect.v1.HistoryPage
-	(*Version)(nil),         // 23: cairn.inspect.v1.Version
-	(*WatchersRequest)(nil), // 24: cairn.inspect.v1.WatchersRequest
-	(*WatchersPage)(nil),    // 25: cairn.inspect.v1.WatchersPage
-	(*Watcher)(nil),         // 26: cairn.inspect.v1.Watcher
-	(*LeasesRequest)(nil),   // 27: cairn.inspect.v1.LeasesRequest
-	(*LeasesPage)(nil),      // 28: cairn.inspect.v1.LeasesPage
-	(*Lease)(nil),           // 29: cairn.inspect.v1.Lease
-	(*EventsRequest)(nil),   // 30: cairn.inspect.v1.EventsRequest
-	(*Interval)(nil),        // 31: cairn.inspect.v1.Interval
-	(*EventBatch)(nil),      // 32: cairn.inspect.v1.EventBatch
-	(*Change)(nil),          // 33: cairn.inspect.v1.Change
-	(*AccessRequest)(nil),   // 34: cairn.inspect.v1.AccessRequest
-	(*AccessAnswer)(nil),    // 35: cairn.inspect.v1.AccessAnswer
-	(*UserGrant)(nil),       // 36: cairn.inspect.v1.UserGrant
-	(*Grant)(nil),           // 37: cairn.inspect.v1.Grant
-	(*AuditRequest)(nil),    // 38: cairn.inspect.v1.AuditRequest
-	(*AuditPage)(nil),       // 39: cairn.inspect.v1.AuditPage
-	nil,                     // 40: cairn.inspect.v1.Finding.ValuesEntry
-	nil,                     // 41: cairn.inspect.v1.Happening.ValuesEntry
+	(Version_Ending)(0),     // 1: cairn.inspect.v1.Version.Ending
+	(Watcher_Delivery)(0),   // 2: cairn.inspect.v1.Watcher.Delivery
+	(*ClusterRequest)(nil),  // 3: cairn.inspect.v1.ClusterRequest
+	(*ClusterReport)(nil),   // 4: cairn.inspect.v1.ClusterReport
+	(*Reserves)(nil),        // 5: cairn.inspect.v1.Reserves
+	(*Joiner)(nil),          // 6: cairn.inspect.v1.Joiner
+	(*Member)(nil),          // 7: cairn.inspect.v1.Member
+	(*Series)(nil),          // 8: cairn.inspect.v1.Series
+	(*Timeline)(nil),        // 9: cairn.inspect.v1.Timeline
+	(*Finding)(nil),         // 10: cairn.inspect.v1.Finding
+	(*Happening)(nil),       // 11: cairn.inspect.v1.Happening
+	(*TreeRequest)(nil),     // 12: cairn.inspect.v1.TreeRequest
+	(*TreePage)(nil),        // 13: cairn.inspect.v1.TreePage
+	(*Child)(nil),           // 14: cairn.inspect.v1.Child
+	(*Rate)(nil),            // 15: cairn.inspect.v1.Rate
+	(*KeysRequest)(nil),     // 16: cairn.inspect.v1.KeysRequest
+	(*KeysPage)(nil),        // 17: cairn.inspect.v1.KeysPage
+	(*Row)(nil),             // 18: cairn.inspect.v1.Row
+	(*SearchRequest)(nil),   // 19: cairn.inspect.v1.SearchRequest
+	(*SearchBatch)(nil),     // 20: cairn.inspect.v1.SearchBatch
+	(*Hit)(nil),             // 21: cairn.inspect.v1.Hit
+	(*HistoryRequest)(nil),  // 22: cairn.inspect.v1.HistoryRequest
+	(*HistoryPage)(nil),     // 23: cairn.inspect.v1.HistoryPage
+	(*Version)(nil),         // 24: cairn.inspect.v1.Version
+	(*WatchersRequest)(nil), // 25: cairn.inspect.v1.WatchersRequest
+	(*WatchersPage)(nil),    // 26: cairn.inspect.v1.WatchersPage
+	(*Watcher)(nil),         // 27: cairn.inspect.v1.Watcher
+	(*LeasesRequest)(nil),   // 28: cairn.inspect.v1.LeasesRequest
+	(*LeasesPage)(nil),      // 29: cairn.inspect.v1.LeasesPage
+	(*Lease)(nil),           // 30: cairn.inspect.v1.Lease
+	(*EventsRequest)(nil),   // 31: cairn.inspect.v1.EventsRequest
+	(*Interval)(nil),        // 32: cairn.inspect.v1.Interval
+	(*EventBatch)(nil),      // 33: cairn.inspect.v1.EventBatch
+	(*Change)(nil),          // 34: cairn.inspect.v1.Change
+	(*AccessRequest)(nil),   // 35: cairn.inspect.v1.AccessRequest
+	(*AccessAnswer)(nil),    // 36: cairn.inspect.v1.AccessAnswer
+	(*UserGrant)(nil),       // 37: cairn.inspect.v1.UserGrant
+	(*Grant)(nil),           // 38: cairn.inspect.v1.Grant
+	(*AuditRequest)(nil),    // 39: cairn.inspect.v1.AuditRequest
+	(*AuditPage)(nil),       // 40: cairn.inspect.v1.AuditPage
+	nil,                     // 41: cairn.inspect.v1.Finding.ValuesEntry
+	nil,                     // 42: cairn.inspect.v1.Happening.ValuesEntry
 }
 var file_api_inspect_v1_inspect_proto_depIdxs = []int32{
-	6,  // 0: cairn.inspect.v1.ClusterReport.members:type_name -> cairn.inspect.v1.Member
-	9,  // 1: cairn.inspect.v1.ClusterReport.findings:type_name -> cairn.inspect.v1.Finding
-	10, // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
-	8,  // 3: cairn.inspect.v1.ClusterReport.timelines:type_name -> cairn.inspect.v1.Timeline
-	4,  // 4: cairn.inspect.v1.ClusterReport.reserves:type_name -> cairn.inspect.v1.Reserves
-	5,  // 5: cairn.inspect.v1.Reserves.joiners:type_name -> cairn.inspect.v1.Joiner
-	7,  // 6: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
-	40, // 7: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
-	41, // 8: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
+	7,  // 0: cairn.inspect.v1.ClusterReport.members:type_name -> cairn.inspect.v1.Member
+	10, // 1: cairn.inspect.v1.ClusterReport.findings:type_name -> cairn.inspect.v1.Finding
+	11, // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
+	9,  // 3: cairn.inspect.v1.ClusterReport.timelines:type_name -> cairn.inspect.v1.Timeline
+	5,  // 4: cairn.inspect.v1.ClusterReport.reserves:type_name -> cairn.inspect.v1.Reserves
+	6,  // 5: cairn.inspect.v1.Reserves.joiners:type_name -> cairn.inspect.v1.Joiner
+	8,  // 6: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
+	41, // 7: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
+	42, // 8: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
 	0,  // 9: cairn.inspect.v1.TreeRequest.order:type_name -> cairn.inspect.v1.Order
-	13, // 10: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
-	13, // 11: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
-	13, // 12: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
-	14, // 13: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
-	14, // 14: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
-	17, // 15: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
-	20, // 16: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
-	17, // 17: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
-	23, // 18: cairn.inspect.v1.HistoryRequest.of:type_name -> cairn.inspect.v1.Version
-	23, // 19: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
-	26, // 20: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
-	1,  // 21: cairn.inspect.v1.Watcher.delivery:type_name -> cairn.inspect.v1.Watcher.Delivery
-	29, // 22: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
-	31, // 23: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
-	33, // 24: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
-	37, // 25: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
-	36, // 26: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
-	31, // 27: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
-	31, // 28: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
-	37, // 29: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
-	2,  // 30: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
-	11, // 31: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
-	15, // 32: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
-	18, // 33: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
-	21, // 34: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
-	24, // 35: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
-	27, // 36: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
-	30, // 37: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
-	34, // 38: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
-	38, // 39: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
-	3,  // 40: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
-	12, // 41: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
-	16, // 42: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
-	19, // 43: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
-	22, // 44: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
-	25, // 45: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
-	28, // 46: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
-	32, // 47: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
-	35, // 48: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
-	39, // 49: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
-	40, // [40:50] is the sub-list for method output_type
-	30, // [30:40] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	14, // 10: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
+	14, // 11: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
+	14, // 12: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
+	15, // 13: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
+	15, // 14: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
+	18, // 15: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
+	21, // 16: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
+	18, // 17: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
+	24, // 18: cairn.inspect.v1.HistoryRequest.of:type_name -> cairn.inspect.v1.Version
+	24, // 19: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
+	1,  // 20: cairn.inspect.v1.Version.ending:type_name -> cairn.inspect.v1.Version.Ending
+	27, // 21: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
+	2,  // 22: cairn.inspect.v1.Watcher.delivery:type_name -> cairn.inspect.v1.Watcher.Delivery
+	30, // 23: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
+	32, // 24: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
+	34, // 25: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
+	38, // 26: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
+	37, // 27: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
+	32, // 28: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
+	32, // 29: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
+	38, // 30: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
+	3,  // 31: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
+	12, // 32: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
+	16, // 33: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
+	19, // 34: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
+	22, // 35: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
+	25, // 36: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
+	28, // 37: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
+	31, // 38: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
+	35, // 39: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
+	39, // 40: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
+	4,  // 41: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
+	13, // 42: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
+	17, // 43: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
+	20, // 44: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
+	23, // 45: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
+	26, // 46: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
+	29, // 47: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
+	33, // 48: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
+	36, // 49: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
+	40, // 50: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
+	41, // [41:51] is the sub-list for method output_type
+	31, // [31:41] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_api_inspect_v1_inspect_proto_init() }
@@ -3816,7 +3899,7 @@ func file_api_inspect_v1_inspect_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_inspect_v1_inspect_proto_rawDesc), len(file_api_inspect_v1_inspect_proto_rawDesc)),
-			NumEnums:      2,
+			NumEnums:      3,
 			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,

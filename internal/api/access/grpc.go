@@ -59,6 +59,8 @@ type Call struct {
 
 	// Recorded is set when the audit log has records of single requests of the call.
 	Recorded atomic.Bool
+	// Deleted tells the audit log that the call has deleted keys. Not each response shows that.
+	Deleted atomic.Bool
 }
 
 // caller is the sender of a call, as one table of users knows it.

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
-	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -17,24 +16,6 @@ const (
 	// versionsAtOnce bounds the values that are read together.
 	versionsAtOnce = 4
 )
-
-// authorsQuestion asks a member who has made changes of a key through it.
-var authorsQuestion = question[authorsOf, []audit.Author]{
-	name: "authors",
-	answer: func(s *Server, _ context.Context, q *authorsOf) (*[]audit.Author, error) {
-		var out []audit.Author
-		if s.cfg.Audit != nil {
-			out = s.cfg.Audit.Authors(string(q.Key), q.Deleted)
-		}
-		return &out, nil
-	},
-}
-
-// authorsOf names the versions of a key.
-type authorsOf struct {
-	Key     []byte         `json:"key"`
-	Deleted map[int64]bool `json:"deleted"` // by revision: whether the version is a deletion
-}
 
 // History implements inspectpb.InspectServer.
 func (s *Server) History(
@@ -52,7 +33,7 @@ func (s *Server) History(
 		before = math.MaxInt64
 	}
 	page := &inspectpb.HistoryPage{Compacted: max(0, k.kv.CompactRev()), More: len(q.Of) == 0}
-	ask := &authorsOf{Key: q.Key, Deleted: map[int64]bool{}}
+	ask := &authorsOf{Key: q.Key, Deleted: map[int64]bool{}, Trusted: len(q.Of) == 0}
 	for _, v := range first(q.Of, mostVersions) {
 		if v.Revision > 0 && v.Revision <= k.kv.Rev() {
 			ask.Deleted[v.Revision] = v.Deleted
@@ -79,31 +60,5 @@ func (s *Server) History(
 			page.Versions = append(page.Versions, one)
 		}
 	}
-	who, root, err := s.caller(ctx)
-	if err != nil || len(page.Versions) == 0 || !root && who.User == "" {
-		return page, err
-	}
-	authors := map[int64]audit.Author{}
-	for _, r := range authorsQuestion.askAll(ctx, s, ask) {
-		if r.answer == nil {
-			continue
-		}
-		for _, a := range *r.answer {
-			// A deletion of a key that is already deleted has the same revision, but comes later.
-			if old, ok := authors[a.Revision]; !ok || a.Time.Before(old.Time) {
-				authors[a.Revision] = a
-			}
-		}
-	}
-	for _, v := range page.Versions {
-		a, ok := authors[v.Revision]
-		if !ok {
-			continue
-		}
-		v.Time = a.Time.UnixMilli()
-		if root || a.User == who.User {
-			v.User, v.Address, v.Reason = a.User, a.From, a.Reason
-		}
-	}
-	return page, nil
+	return page, s.addAuthors(ctx, page.Versions, ask)
 }

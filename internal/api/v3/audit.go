@@ -20,6 +20,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
@@ -59,6 +60,16 @@ func (c *service) beginRecord(call *access.Call, method string) *audited {
 	return a
 }
 
+// noteDeletion tells the record of a call whether its command has deleted keys.
+func noteDeletion(ctx context.Context, res *machine.Result) {
+	if !res.Ended {
+		return
+	}
+	if call := access.CallOf(ctx); call != nil {
+		call.Deleted.Store(true)
+	}
+}
+
 // first notes the first message of a stream.
 func (a *audited) first(m any) {
 	a.mu.Lock()
@@ -88,7 +99,7 @@ func (a *audited) end(resp any, err error) {
 	case a.told && !refused:
 		return
 	}
-	a.rec.Revision = revisionOf(resp)
+	a.rec.Revision, a.rec.Deleted = revisionOf(resp), a.call.Deleted.Load()
 	if a.rec.Method == pb.KV_Txn_FullMethodName && err == nil {
 		a.rec.Succeeded = new(txnSucceeded(resp))
 	}

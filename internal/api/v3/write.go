@@ -82,6 +82,7 @@ func (w *pendingWrite) response() (*wire.Frame, error) {
 	if err != nil {
 		return nil, w.reserved.fail(w.withoutForeignCount(w.ctx, err))
 	}
+	noteDeletion(w.ctx, &res)
 	var f footprint
 	f.addRecord(res.Prev)
 	f.addRange(res.PrevKVs)

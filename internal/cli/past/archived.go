@@ -273,7 +273,7 @@ func (h *history) replay(
 	}
 	keys := command.KeysOf(h.get())
 	err = r.Advance(ctx, end, func(w archive.Write) error {
-		in := Revision{Revision: w.Revision, Time: w.Time, User: w.User}
+		in := Revision{Revision: w.Revision, Time: w.Time, User: w.User, Ending: w.Cause}
 		if named {
 			in.Timeline = t.Name
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -30,6 +31,10 @@ type Revision struct {
 	Timeline string    `json:"timeline,omitempty"` // set if the history has several
 	Put      keySpan   `json:"put,omitzero"`
 	Deleted  keySpan   `json:"deleted,omitzero"`
+	// Ending is set if there are deleted keys. It may be "unknown".
+	Ending endings.Cause `json:"ending,omitempty"`
+	// OtherUser is set in the place of a User whose name the caller may not see.
+	OtherUser bool `json:"otherUser,omitempty"`
 	// Compacted marks one key with which a backup begins. The revision may have done more.
 	Compacted bool `json:"compacted,omitempty"`
 	// Values is set with --values. It is no larger than one request.
@@ -39,6 +44,7 @@ type Revision struct {
 	previous [][]byte      // for each of Values that is printed as a diff
 	diffed   int           // bytes of previous
 	deletion deletion
+	lease    int64     // of the deleted keys, as far as the source tells
 	latest   time.Time // of the printed revisions up to this one
 }
 
@@ -95,8 +101,11 @@ type history struct {
 	describe func(*Revision)
 	waiting  []*Revision // at most limit, or one; the last one may get more changes
 	omitted  int64
+	unread   bool      // there may be still older revisions
 	printed  *Revision // the last one
 	deletion deletion  // the last printed one
+	// lastEnding is that of the last printed revision with deleted keys.
+	lastEnding endings.Cause
 
 	runs         undo.RunFinder
 	runsTimeline string // of the last change in runs
@@ -114,7 +123,8 @@ func HistoryCommand(a *command.App) *cobra.Command {
 		Long: `Lists the changes of a key or of a prefix, one line for each revision. With an
 archive it needs no cluster, and compaction does not limit it. Add --endpoints to see
 only the past of that cluster, up to its last write. Without an archive it reads
-the cluster's own history, which knows users only from an audit log.
+the cluster's own history, which knows the users of puts only from an audit log.
+It says whether a key was deleted, or its lease was revoked or has expired.
 With --backup it lists the keys and the changes in that file, and needs no cluster.
 It does not list keys of the v2 API.`,
 		Example: `  cairn history app/ --prefix --deleted
@@ -182,10 +192,14 @@ It does not list keys of the v2 API.`,
 	return cmd
 }
 
+func (h *history) selects(key string) bool {
+	return h.has(key) && (!h.noNoise || !h.Root().Parse(key).IsNoise())
+}
+
 // add takes the next change.
 func (h *history) add(c Change) error {
 	in, kv := c.In, c.Kv
-	if key := string(kv.Key); !h.has(key) || h.noNoise && h.Root().Parse(key).IsNoise() {
+	if !h.selects(string(kv.Key)) {
 		return nil
 	}
 	verdict, previous := h.addToRuns(c), c.Previous
@@ -223,7 +237,7 @@ func (h *history) add(c Change) error {
 	}
 	ends.leased = c.Previous.GetLease() != 0 && (r.Deleted.Keys == 0 || r.deletion.leased)
 	if r.deletion = ends; c.Deleted {
-		r.Deleted.add(kv)
+		r.addDeleted(kv, previous)
 		return nil
 	}
 	r.Put.add(kv)
@@ -256,6 +270,7 @@ func (h *history) flush() error {
 	list := h.waiting
 	for _, r := range h.waiting {
 		h.describe(r)
+		r.completeEnding()
 	}
 	for i, r := range h.waiting {
 		if !h.start.mayFollow(r) || !r.Time.IsZero() && !r.Time.Before(h.since.Time) {
@@ -287,6 +302,7 @@ func (h *history) flush() error {
 
 func (h *history) noteDeletion(r *Revision) {
 	if r.deletion.Began > 0 {
+		h.lastEnding = r.Ending
 		h.deletion = h.deletion.followedBy(r.deletion, r.Revision)
 	}
 }
@@ -325,7 +341,7 @@ func (h *history) lines(t *command.Text, r *Revision) {
 		changes = append(changes, fmt.Sprintf("put %v, %s", r.Put, words.Size(r.Put.Bytes)))
 	}
 	if r.Deleted.Keys > 0 {
-		changes = append(changes, fmt.Sprintf("deleted %v", r.Deleted))
+		changes = append(changes, r.endingText())
 	}
 	if r.Object != nil {
 		changes[0] += fmt.Sprintf(" (%v)", r.Object)
@@ -334,8 +350,11 @@ func (h *history) lines(t *command.Text, r *Revision) {
 	if !r.Time.IsZero() {
 		when = r.Time.UTC().Format(time.DateTime)
 	}
-	user := layout.Pad(cmp.Or(words.Shown(r.User), "-"), userWidth)
-	t.Line(row, when, r.Revision, user, strings.Join(changes, "; "))
+	user := cmp.Or(words.Shown(r.User), "-")
+	if r.OtherUser {
+		user = "(another)"
+	}
+	t.Line(row, when, r.Revision, layout.Pad(user, userWidth), strings.Join(changes, "; "))
 	for i, kv := range r.Values {
 		printValue(t, kv, r.previous[i])
 	}
@@ -362,8 +381,11 @@ func (h *history) finish() error {
 		if h.deletesOnly {
 			filter = "--exclude PATTERN"
 		}
-		h.Note("Not shown: %s. Add --limit 0, or %s.", words.Counted(h.omitted, "older revision"),
-			filter)
+		omitted := words.Counted(h.omitted, "older revision")
+		if h.unread {
+			omitted = "at least " + omitted
+		}
+		h.Note("Not shown: %s. Add --limit 0, or %s.", omitted, filter)
 	}
 	if h.printed != nil && !h.WantsJSON() {
 		h.advise()

@@ -65,8 +65,7 @@ func (h *history) advise() {
 	case h.deletion.Key != "":
 		h.offerObject()
 	case deletions == nil:
-		h.Note("The deleted keys had leases, so they look like releases or expiries. " +
-			"If one was a mistake, give undo --at the revision before it.")
+		h.Note("%s", adviceForLeased(h.lastEnding))
 	default:
 		h.offer(deletions[0], "deletion")
 	}

@@ -101,7 +101,12 @@ func (h *history) readCluster(ctx context.Context, c *client.Client) error {
 		h.beginAt(past.intervalAt(ctx, h.get(), h.since.Time, true))
 		after = h.start.Earliest // if it is not known, flush leaves out old ones
 	}
-	for after = max(after, 1); after < to; after = h.gone.Oldest {
+	if after = max(after, 1); h.limit > 0 {
+		if done, err := h.readNewest(ctx, past, progress, after, to); done {
+			return client.ContextError(ctx, err)
+		}
+	}
+	for ; after < to; after = h.gone.Oldest {
 		q := &inspectpb.ChangesRequest{From: after + 1, To: to, Previous: true,
 			Deletions: h.deletesOnly && !h.kubernetes}
 		err := past.changes(ctx, h.get(), q, progress, h.sink)
@@ -113,14 +118,18 @@ func (h *history) readCluster(ctx context.Context, c *client.Client) error {
 		if !ok {
 			return client.ContextError(ctx, err)
 		}
-		if h.gone = gone; !h.quiet {
-			h.Note("Compaction has removed the history up to revision %d. The member has no more, "+
-				"because %s.", gone.Oldest, words.Shown(gone.Why))
-		} else if q.From > after+1 { // the gap may hide what the caller looks for
-			return gone
+		if h.noteGone(gone); h.quiet && q.From > after+1 {
+			return gone // the gap may hide what the caller looks for
 		}
 	}
 	return nil
+}
+
+func (h *history) noteGone(gone *archive.GoneError) {
+	if h.gone = gone; !h.quiet {
+		h.Note("Compaction has removed the history up to revision %d. The member has no more, "+
+			"because %s.", gone.Oldest, words.Shown(gone.Why))
+	}
 }
 
 // watch is pastClient.changes for a server without that service. It reads the bare stream:
@@ -195,16 +204,21 @@ func (h *history) watch(
 // askAuthor fills in time and user, as far as the members know them and the caller may see them.
 func (h *history) askAuthor(ctx context.Context, c *client.Client, r *Revision) error {
 	q := &inspectpb.HistoryRequest{Before: r.Revision + 1, Limit: 1,
-		Key: []byte(cmp.Or(string(r.Put.First), string(r.Deleted.First))),
-		Of:  []*inspectpb.Version{{Revision: r.Revision, Deleted: r.Put.Keys == 0}}}
+		Key: []byte(cmp.Or(string(r.Deleted.First), string(r.Put.First))),
+		Of:  []*inspectpb.Version{{Revision: r.Revision, Deleted: r.Deleted.Keys > 0}}}
 	page, err := command.Pace(ctx, h.App,
 		func(ctx context.Context) (*inspectpb.HistoryPage, error) {
 			return inspectpb.NewInspectClient(c.ActiveConnection()).History(ctx, q)
 		})
 	for _, v := range page.GetVersions() {
-		if v.Revision == r.Revision && v.Time > 0 {
-			r.Time, r.User = time.UnixMilli(v.Time).UTC(), v.User
+		if v.Revision != r.Revision {
+			continue
 		}
+		if v.Time > 0 {
+			r.Time = time.UnixMilli(v.Time).UTC()
+		}
+		r.User, r.OtherUser = v.User, v.OtherUser
+		r.Ending = cmp.Or(causeOfEnding[v.Ending], r.Ending)
 	}
 	return err
 }

@@ -20,7 +20,7 @@ func TestUndoWritesALockOnlyIfItIsNamed(t *testing.T) {
 	m.OK("del a/setting")
 	m.OK("del " + released)
 	m.Put(second, held, "")
-	require.Contains(t, m.OK("history a/lock/ --prefix"), "look like releases")
+	require.Contains(t, m.OK("history a/lock/ --prefix"), "may have released them")
 
 	m.OK(adviceIn(m.OK("history a/ --prefix --deleted")) + " --yes")
 	out := m.OK("undo a/ --include a/*" + at)

@@ -96,7 +96,8 @@ func TestHistoryFindsTheRevision(t *testing.T) {
 	require.Equal(t, head+deletion+hint, history("--deleted"))
 	require.Equal(t, head+deletion+hint, history("--since rev:3"))
 	require.Contains(t, history("--limit 1"), head+deletion+"Not shown: 2 older revisions")
-	require.Contains(t, history("-w json"), `"deleted":{"keys":3,"first":"YS8x","last":"YS8z"}}`)
+	require.Contains(t, history("-w json"),
+		`"deleted":{"keys":3,"first":"YS8x","last":"YS8z"},"ending":"deleted"}`)
 	m.OK("compaction 3")
 	require.Contains(t, history("--since 1h"),
 		head+deletion+"Compaction has removed the history up to revision 3")

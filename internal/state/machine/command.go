@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -225,7 +226,7 @@ func (m *Machine) deleteRange(d *wire.DeleteRequest) (n int64, prevs *mvcc.Resul
 			return 0, nil, err
 		}
 	}
-	return m.kv.Delete(m.batch, wire.ParseRange(d.Key, d.End)), prevs, nil
+	return m.endKeys(wire.ParseRange(d.Key, d.End), endings.Deleted), prevs, nil
 }
 
 func (m *Machine) leaseGrant(q *pb.LeaseGrantRequest, eff *Effects) (lease.Lease, error) {
@@ -252,7 +253,10 @@ func (m *Machine) leaseRevoke(id int64, eff *Effects) error {
 	}
 	before := m.kv.Peek().Keys()
 	m.kv.DeleteKeys(m.batch, m.peekLeases().AllKeys(id))
-	m.ops.changes.Deletes += before - m.kv.Peek().Keys()
+	if n := before - m.kv.Peek().Keys(); n > 0 {
+		m.ops.changes.Deletes += n
+		m.ended = endings.LeaseEnded
+	}
 	m.leases.Delete(m.batch, id)
 	eff.Leases = append(eff.Leases, LeaseEvent{l, LeaseRevoked})
 	return nil

@@ -62,6 +62,8 @@ type Result struct {
 	gets     int32
 	otherOps int32
 
+	Ended bool // the command has deleted keys
+
 	// These three differ between members.
 	Loaded    int64      // bytes of the records above that come from the engine, and of long lists
 	Omitted   bool       // some records are missing, because they did not fit into the memory

@@ -19,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/digest"
+	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/limits"
@@ -80,6 +81,8 @@ type Machine struct {
 	digests  digest.History[digest.Sum]
 	writes   digest.Keyspace
 	answers  answers
+	endings  endings.List
+	ended    endings.Cause // set when the present command has deleted keys
 
 	applied   uint64
 	term      uint64
@@ -126,6 +129,8 @@ type View struct {
 	MaxLearners    int    // of this member's Config
 	Applied        uint64
 	Term           uint64 // term of the last entry in the view
+	// Endings differ between members: they come from the entries that this machine has applied.
+	Endings endings.List
 
 	digests     digest.History[digest.Sum]
 	writes      digest.Keyspace
@@ -210,13 +215,15 @@ func (m *Machine) publish() {
 	m.warmed = 0
 	m.recordDigest()
 	kv := m.kv.View()
+	m.endings.ForgetBefore(kv.WithUnremoved().CompactRev()) // the local history has saved those
 	m.view.Store(&View{KV: kv, Leases: m.existing(m.leases.View(), kv), Alarms: m.alarms.list(),
 		Cluster: m.config.View(),
 		Tree:    m.tree.View(), Auth: m.auth.View(), Limits: m.limits.View(),
 		TreeStats: m.tree.Stats(), StorageVersion: m.storage, Downgrade: m.downgrade,
 		Mirror: m.mirror, History: m.history, MaxLearners: m.config.MaxLearners,
 		Repeats: m.requests.On(), BesideEtcd: m.requests.BesideEtcd(), digests: m.digests,
-		writes: m.writes, compactions: m.compactions, Applied: m.applied, Term: m.term})
+		writes: m.writes, compactions: m.compactions, Applied: m.applied, Term: m.term,
+		Endings: m.endings})
 }
 
 // peekLeases returns the leases with their keys. The view is valid until the next write.
@@ -358,6 +365,7 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 			return err
 		}
 		m.kv.End()
+		m.noteEnding(&c, &r)
 		m.answers.endCommand(&r)
 		m.ops.end(&r, eff)
 		if r.Rev == 0 { // else the write has taken effect before, and has its revision

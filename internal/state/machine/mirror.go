@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -63,7 +64,7 @@ func (m *Machine) setMirror(prefix string) error {
 		return err
 	}
 	if m.mirror != "" {
-		m.kv.Delete(m.batch, mirrorRange(m.mirror))
+		m.endKeys(mirrorRange(m.mirror), endings.Deleted)
 	}
 	m.mirror = prefix
 	if prefix != "" {
@@ -84,11 +85,14 @@ func (m *Machine) mirrorEvents(events []*v2tree.Event) {
 		switch {
 		case e.Action == v2tree.Internal || e.Refresh:
 		case e.Action.Removes():
-			path := m.mirror + e.Node.Path
+			path, cause := m.mirror+e.Node.Path, endings.Deleted
+			if e.Action == v2tree.Expire {
+				cause = endings.Expired
+			}
 			if e.Node.Dir {
-				m.kv.Delete(m.batch, mirrorRange(path))
+				m.endKeys(mirrorRange(path), cause)
 			} else {
-				m.kv.Delete(m.batch, wire.One(path))
+				m.endKeys(wire.One(path), cause)
 			}
 		default:
 			m.mirrorNode(e.Node)
@@ -100,7 +104,7 @@ func (m *Machine) mirrorEvents(events []*v2tree.Event) {
 // replaces a key deletes the key's copy.
 func (m *Machine) mirrorNode(n *v2tree.Node) {
 	if n.Dir {
-		m.kv.Delete(m.batch, wire.One(m.mirror+n.Path))
+		m.endKeys(wire.One(m.mirror+n.Path), endings.Deleted)
 	} else {
 		m.kv.Put(m.batch, []byte(m.mirror+n.Path), []byte(n.Value), 0)
 	}

@@ -187,7 +187,7 @@ func (m *Machine) answer(c *wire.Command, o *once.Outcome, r *Result) {
 		d, changed := digits{v: o.Details}, false
 		r.Txn = recallTxn(t, &d, o.Revision, &changed)
 	}
-	r.Rev = o.Revision
+	r.Rev, r.Ended = o.Revision, r.Deleted > 0 || r.Txn.hasDeleted()
 }
 
 const (

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -32,8 +33,9 @@ func (e *earlierRuns) take(text []byte) bool {
 	if l.API == "server" && l.Method == "start" {
 		e.ceiling = e.lowest
 	}
-	w, ok := writtenBy(&Record{API: l.API, Code: l.Code, Revision: l.Revision, User: l.User,
-		From: l.From, Reason: l.Reason, Succeeded: l.Succeeded, keys: l.Keys}, at)
+	w, ok := writtenBy(&Record{API: l.API, Method: l.Method, Code: l.Code, Revision: l.Revision,
+		User: l.User, From: l.From, Reason: l.Reason, Succeeded: l.Succeeded, Deleted: l.Deleted,
+		keys: l.Keys}, at)
 	if !ok {
 		return true
 	}
@@ -66,10 +68,12 @@ func (l *Log) recall() {
 			"error", err.Error())
 	}
 	l.resumed.Store(0)
-	slices.Reverse(e.writes)
 	l.recent.mu.Lock()
 	defer l.recent.mu.Unlock()
 	l.recent.writes, l.recent.from = append(e.writes, l.recent.writes[l.recent.from:]...), 0
+	slices.SortStableFunc(l.recent.writes, func(a, b written) int {
+		return cmp.Compare(a.Revision, b.Revision)
+	})
 	l.recent.bytes += e.bytes
 	l.recent.trim()
 }

@@ -2,9 +2,15 @@ package audit
 
 import (
 	"encoding/base64"
+	"maps"
 	"slices"
+	"sort"
 	"sync"
 	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/state/endings"
 )
 
 const (
@@ -18,14 +24,14 @@ const (
 // name who has changed it.
 type recent struct {
 	mu     sync.Mutex
-	writes []written // in the order of their results; the first one is writes[from]
+	writes []written // in the order of their revisions; the first one is writes[from]
 	from   int
 	bytes  int
 }
 
 type written struct {
 	Author
-	keys []key // nil for a write that is forgotten
+	keys []key // nil for a revoke, whose request names none
 }
 
 // Author is who has made a change.
@@ -35,6 +41,8 @@ type Author struct {
 	User     string    `json:"user"`
 	From     string    `json:"from"`
 	Reason   string    `json:"reason"`
+	// Cause is set if it is certain that the author has deleted keys.
+	Cause endings.Cause `json:"cause,omitempty"`
 }
 
 func (w *written) size() int {
@@ -58,7 +66,14 @@ func writtenBy(rec *Record, now time.Time) (written, bool) {
 			w.keys = append(w.keys, k)
 		}
 	}
-	return w, len(w.keys) > 0
+	switch {
+	case !rec.Deleted:
+	case rec.Method == pb.Lease_LeaseRevoke_FullMethodName:
+		w.Cause = endings.Revoked
+	default:
+		w.Cause = endings.Deleted
+	}
+	return w, len(w.keys) > 0 || w.Cause == endings.Revoked
 }
 
 func (r *recent) add(rec *Record, now time.Time) {
@@ -68,9 +83,15 @@ func (r *recent) add(rec *Record, now time.Time) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.writes = append(r.writes, w)
+	r.writes = slices.Insert(r.writes, r.find(w.Revision+1), w) // near the end
 	r.bytes += w.size()
 	r.trim()
+}
+
+// find returns the index of the first write from a revision on. The caller holds the mutex.
+func (r *recent) find(revision int64) int {
+	kept := r.writes[r.from:]
+	return r.from + sort.Search(len(kept), func(i int) bool { return kept[i].Revision >= revision })
 }
 
 // trim forgets the oldest writes. The caller holds the mutex.
@@ -87,19 +108,21 @@ func (r *recent) trim() {
 }
 
 // Authors returns who has changed a key at some revisions, as far as this member has answered the
-// calls and remembers them. deleted says for each revision whether it deleted the key.
+// calls and remembers them. deleted says for each revision whether it deleted the key. A revoke
+// counts for each key.
 func (l *Log) Authors(k string, deleted map[int64]bool) (out []Author) {
 	l.recall()
 	span := newKey("", "", string(cut([]byte(k))), "", len(k), 0).span()
 	l.recent.mu.Lock()
 	defer l.recent.mu.Unlock()
-	for i := l.recent.from; i < len(l.recent.writes); i++ {
-		w := &l.recent.writes[i]
-		gone, asked := deleted[w.Revision]
-		if asked && slices.ContainsFunc(w.keys, func(x key) bool {
-			return gone == (x.Op == "delete") && x.span().Overlaps(span)
-		}) {
-			out = append(out, w.Author)
+	for _, revision := range slices.Sorted(maps.Keys(deleted)) {
+		gone := deleted[revision]
+		for _, w := range l.recent.writes[l.recent.find(revision):l.recent.find(revision+1)] {
+			if (gone && w.Cause == endings.Revoked) || slices.ContainsFunc(w.keys, func(x key) bool {
+				return gone == (x.Op == "delete") && x.span().Overlaps(span)
+			}) {
+				out = append(out, w.Author)
+			}
 		}
 	}
 	return out

@@ -69,6 +69,7 @@ type Record struct {
 	Recursive bool   // v2: the request includes all keys below the key
 	Watch     *int64 // ID of the watch that is created or cancelled
 	Succeeded *bool  // result of the comparisons of a transaction
+	Deleted   bool   // the call has deleted keys
 
 	// The user, role or permission that the call reads or changes.
 	OfUser     string
@@ -178,6 +179,7 @@ type line struct {
 	Members    []string `json:"members,omitempty"`
 	Watch      *int64   `json:"watch_id,omitempty"`
 	Succeeded  *bool    `json:"succeeded,omitempty"`
+	Deleted    bool     `json:"deleted,omitempty"`
 	Revision   int64    `json:"revision,omitempty"`
 	Code       string   `json:"code"`
 	Error      string   `json:"error,omitempty"`
@@ -205,6 +207,7 @@ func (r *Record) line(now time.Time) line {
 		Reason:     short(r.Reason, maxReason),
 		Watch:      r.Watch,
 		Succeeded:  r.Succeeded,
+		Deleted:    r.Deleted,
 		Revision:   r.Revision,
 		Code:       short(r.Code, maxBytes),
 		Error:      short(r.Error, maxError),
