@@ -32,11 +32,12 @@ const machines = `
 set -e
 top=$PWD
 on() { host=${1#root@}; root=$top/${host%%:*}; mkdir -p "$root/etc/cairn"; }
-moved() { sed -E "s,/(etc|var/lib)/cairn,$root&,g; s,/usr/bin/,," "$@"; }
+moved() { sed -E "s,/(etc|var/lib|var/log)/cairn,$root&,g; s,/usr/bin/,," "$@"; }
 scp() { on "${!#}"; cp "${@:1:$#-1}" "$root/etc/cairn"; }
 ssh() ( on "$1"; unset ${!ETCDCTL_*}; eval "$(moved <<<"$2")" )
 chown() { ls "${@:2}"; }
-unit() { exec $(moved "$UNITS/$1.service" | sed -n s/^ExecStart=//p); }
+unit() { mkdir -p "$root/var/log/$(sed -n s/^LogsDirectory=//p "$UNITS/$1.service")"
+  exec $(moved "$UNITS/$1.service" | sed -n s/^ExecStart=//p); }
 systemctl() {
   case "$1 ${!#}" in
   "stop cairn") kill $(<"$root/pid"); while grep -qs '^State:.[^Z]' /proc/$(<"$root/pid")/status; do sleep 0.05; done ;;

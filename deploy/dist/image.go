@@ -38,6 +38,8 @@ func (r *release) image(t target, program string) error {
 		"bitnami/etcd/data/"} {
 		files = append(files, file{name: dir, mode: 0o700, owner: imageUser})
 	}
+	// For the audit log of "cairn cluster new".
+	files = append(files, file{name: "var/log/cairn/", mode: 0o750, owner: imageUser})
 	// Each user must be able to reach a volume below it.
 	files = append(files, file{name: "bitnami/etcd/", mode: 0o755, owner: imageUser})
 	files = withParents(files)

@@ -40,6 +40,9 @@ var manualAmendments = map[string][]manualAmendment{
 		{"guide/standby.md", `revision 1,\?000"`, `revision [0-9,]\{10\}"`},
 		// cairn creates no path with a comment.
 		{"secure_test.go", `\$a #dir" --local`, `\$a #1dir" --local`},
+		// Machines that are folders lack the directory for logs, which systemd creates.
+		{"secure_test.go", "/(etc|var/lib)/cairn", "/(etc|var/lib|var/log)/cairn"},
+		{"secure_test.go", `mkdir -p "$root/etc/cairn"`, `mkdir -p "$root"/{etc,var/log}/cairn`},
 		// The preview prints a command with --revisions.
 		{"guide/undo.md", "   Left alone: 1 changed since (--changed resets them).\n" +
 			"   Nothing was written. To do it: cairn undo app/ --at rev:3 --yes\n", "   ...\n"},

@@ -29,6 +29,7 @@ type clusterSetup struct {
 	members      []string
 	prefixes     []string
 	withPassword bool
+	readOnly     bool
 	spare        bool
 	anew         bool
 	rotates      bool
@@ -58,6 +59,8 @@ func ClusterCommand() *cobra.Command {
 		"also create the user, who may read and write the keys with this `prefix`; repeatable")
 	client.Flags().BoolVar(&s.withPassword, "with-password", false,
 		"also give the user of --prefix a random password, which HTTP clients need")
+	client.Flags().BoolVar(&s.readOnly, "read-only", false,
+		"let the user of --prefix read and watch the keys, but not write them")
 	browser := s.command("browser DIR NAME", 2, s.browser,
 		"Write the files with which a browser opens the console as the client NAME")
 	remove := s.command("remove DIR NAME", 2, s.remove,
@@ -148,6 +151,9 @@ func (s *clusterSetup) client(ctx context.Context, args []string) error {
 	if len(s.prefixes) == 0 {
 		if s.withPassword {
 			return errors.New(`--with-password needs --prefix. Or create the user with "cairn user add"`)
+		}
+		if s.readOnly {
+			return errors.New("--read-only needs --prefix: name the keys that the user may read")
 		}
 		commit = func() error { return s.checkNotDeleted(ctx, name) }
 	}

@@ -77,6 +77,7 @@ func TestClusterRefusalsWriteNothing(t *testing.T) {
 		"client old app --prefix app/":        "canceled",
 		"add old --member b=127.0.0.2":        "canceled",
 		"client old app --with-password":      "needs --prefix",
+		"client old app --read-only":          "needs --prefix",
 		"browser old nobody":                  "cairn cluster client",
 		"browser old ../a":                    "invalid name",
 		"remove old a":                        "canceled",

@@ -70,10 +70,13 @@ func ensureUser(ctx context.Context, c *client.Client, user, password, role stri
 	return err
 }
 
-// grant lets a user read and write the prefixes. The role has a name of its own, because a role
+// grant lets a user use the prefixes. The role has a name of its own, because a role
 // with the user's name may exist, and belong to others.
 func (s *clusterSetup) grant(ctx context.Context, user, password string) error {
-	role := rolePrefix + user
+	role, access, verbs := rolePrefix+user, client.PermReadWrite, "read and write"
+	if s.readOnly {
+		access, verbs = client.PermRead, "read"
+	}
 	return s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
 		status, err := c.AuthStatus(ctx)
 		if err != nil {
@@ -83,7 +86,7 @@ func (s *clusterSetup) grant(ctx context.Context, user, password string) error {
 			return fmt.Errorf("authentication is off, so the certificate would allow everything. "+
 				"First run: cairn cluster init %s", s.word())
 		}
-		if err := checkUnused(ctx, c, user, role, s.prefixes); err != nil {
+		if err := s.checkUnused(ctx, c, user, role); err != nil {
 			return err
 		}
 		if err := ensureUser(ctx, c, user, password, role); err != nil {
@@ -91,10 +94,10 @@ func (s *clusterSetup) grant(ctx context.Context, user, password string) error {
 		}
 		for _, p := range s.prefixes {
 			if _, err := c.RoleGrantPermission(ctx, role, p, client.GetPrefixRangeEnd(p),
-				client.PermissionType(client.PermReadWrite)); err != nil {
+				client.PermissionType(access)); err != nil {
 				return err
 			}
-			s.line("The role %s lets the user %s read and write the prefix %q.", role, user, p)
+			s.line("The role %s lets the user %s %s the prefix %q.", role, user, verbs, p)
 		}
 		s.keepCurrent(ctx, c, "")
 		return nil
@@ -132,7 +135,7 @@ func (s *clusterSetup) checkNotDeleted(ctx context.Context, user string) error {
 
 // checkUnused makes sure that a new certificate gets only the prefixes, and that the certificate
 // of a deleted user stays useless. It accepts what an earlier try has left.
-func checkUnused(ctx context.Context, c client.Auth, user, role string, prefixes []string) error {
+func (s *clusterSetup) checkUnused(ctx context.Context, c client.Auth, user, role string) error {
 	u, noUser := c.UserGet(ctx, user)
 	if noUser != nil && !errors.Is(noUser, rpctypes.ErrUserNotFound) {
 		return noUser
@@ -153,7 +156,9 @@ func checkUnused(ctx context.Context, c client.Auth, user, role string, prefixes
 	}
 	for _, p := range r.Perm {
 		key := string(p.Key)
-		if !slices.Contains(prefixes, key) || string(p.RangeEnd) != client.GetPrefixRangeEnd(key) {
+		isAsked := slices.Contains(s.prefixes, key) &&
+			string(p.RangeEnd) == client.GetPrefixRangeEnd(key)
+		if !isAsked || (s.readOnly && p.PermType != client.PermRead) { // older certificates write
 			return more
 		}
 	}

@@ -29,15 +29,19 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 		line("  trusted-ca-file: %q", d.installed(m, ca))
 		line("  client-cert-auth: true")
 	}
-	data := "/var/lib/cairn"
+	data, auditLog := "/var/lib/cairn", "/var/log/cairn/audit.log" // the unit file creates both
 	if d.Local {
-		data = d.Path(m.Name, "data")
+		data, auditLog = d.Path(m.Name, "data"), d.Path(m.Name, "audit.log")
 	}
 	line("# All options, with explanations: /usr/share/doc/cairn/examples/cairn.yaml")
 	line("name: %q", m.Name)
 	line("cluster-name: %q", filepath.Base(d.root))
 	line("data-dir: %q", data)
 	line("auto-compaction-retention: 1h")
+	line("\n# For \"cairn history\" and \"cairn undo\": old values, also deleted secrets, in at most")
+	line("# 2 GiB of the data directory, and who wrote them, in at most 1.1 GiB.")
+	line("history-keep: 7d")
+	line("audit-log: %q", auditLog)
 	line("\nlisten-client-urls: %q", m.listening().ClientURL())
 	line("advertise-client-urls: %q", m.ClientURL())
 	line("listen-peer-urls: %q", m.listening().PeerURL())
