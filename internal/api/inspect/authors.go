@@ -46,7 +46,7 @@ func (s *Server) authors(q *authorsOf) (all []audit.Author) {
 			all = append(all, audit.Author{Revision: revision, User: e.User, Cause: e.Cause})
 		}
 	}
-	// An ending belongs to a revision, which may have deleted only keys that the caller cannot read.
+	// An ending belongs to a revision, whose deleted keys may all be hidden from the caller.
 	return slices.DeleteFunc(all, func(a audit.Author) bool {
 		namesKey := !a.Time.IsZero() && a.Cause != endings.Revoked
 		return !namesKey && !q.Trusted && !s.hasDeletion(v, key, a.Revision)
@@ -80,7 +80,7 @@ func authorOf(told []audit.Author, mayHaveExpired bool) (best audit.Author) {
 	}
 	for _, a := range told {
 		// A deletion of a key that is already deleted has the same revision, but comes later.
-		if rank(a) > rank(best) || rank(a) == rank(best) && a.Time.Before(best.Time) {
+		if rank(a) > rank(best) || (rank(a) == rank(best) && a.Time.Before(best.Time)) {
 			best = a
 		}
 	}

@@ -115,7 +115,8 @@ func (h *history) readNewest(
 	if err != nil {
 		return true, err
 	}
-	if h.unread = !t.isWhole(); t.gone != nil && !h.unread {
+	h.unread = !t.isWhole()
+	if t.gone != nil && !h.unread {
 		h.noteGone(t.gone)
 	}
 	for _, c := range t.changes {

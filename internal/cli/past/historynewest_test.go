@@ -24,7 +24,8 @@ func (m *madeUpHistory) tail(t *testing.T, limit int) *tail {
 	newest := &tail{floor: 1, after: m.last, width: int64(limit) + 1,
 		shows: func(Change) bool { return true }}
 	newest.read = func(first, last int64, each func(Change) error) (err error) {
-		if m.calls++; first <= m.oldest {
+		m.calls++
+		if first <= m.oldest {
 			return &archive.GoneError{Oldest: m.oldest}
 		}
 		for revision := first; revision <= last && err == nil; revision++ {
@@ -51,7 +52,8 @@ func (m *madeUpHistory) tail(t *testing.T, limit int) *tail {
 
 func counterAt(revision int64) *Change {
 	key := []byte("counter")
-	return &Change{Kv: &client.KeyValue{Key: key, Version: revision, Value: fmt.Append(nil, revision)},
+	return &Change{
+		Kv:       &client.KeyValue{Key: key, Version: revision, Value: fmt.Append(nil, revision)},
 		Previous: &client.KeyValue{Key: key, ModRevision: revision - 1}}
 }
 

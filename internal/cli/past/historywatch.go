@@ -101,7 +101,8 @@ func (h *history) readCluster(ctx context.Context, c *client.Client) error {
 		h.beginAt(past.intervalAt(ctx, h.get(), h.since.Time, true))
 		after = h.start.Earliest // if it is not known, flush leaves out old ones
 	}
-	if after = max(after, 1); h.limit > 0 {
+	after = max(after, 1)
+	if h.limit > 0 {
 		if done, err := h.readNewest(ctx, past, progress, after, to); done {
 			return client.ContextError(ctx, err)
 		}
@@ -118,7 +119,8 @@ func (h *history) readCluster(ctx context.Context, c *client.Client) error {
 		if !ok {
 			return client.ContextError(ctx, err)
 		}
-		if h.noteGone(gone); h.quiet && q.From > after+1 {
+		h.noteGone(gone)
+		if h.quiet && q.From > after+1 {
 			return gone // the gap may hide what the caller looks for
 		}
 	}
@@ -126,7 +128,8 @@ func (h *history) readCluster(ctx context.Context, c *client.Client) error {
 }
 
 func (h *history) noteGone(gone *archive.GoneError) {
-	if h.gone = gone; !h.quiet {
+	h.gone = gone
+	if !h.quiet {
 		h.Note("Compaction has removed the history up to revision %d. The member has no more, "+
 			"because %s.", gone.Oldest, words.Shown(gone.Why))
 	}

@@ -44,7 +44,8 @@ func (s Spans) from(revision int64) Spans {
 
 // At returns the ending of a revision. It means nothing unless that revision has deleted keys.
 func (s Spans) At(revision int64) Ending {
-	if s = s.from(revision); len(s) > 0 && s[0].First <= revision {
+	s = s.from(revision)
+	if len(s) > 0 && s[0].First <= revision {
 		return s[0].Ending
 	}
 	return Ending{}

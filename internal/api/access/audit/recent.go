@@ -117,10 +117,9 @@ func (l *Log) Authors(k string, deleted map[int64]bool) (out []Author) {
 	defer l.recent.mu.Unlock()
 	for _, revision := range slices.Sorted(maps.Keys(deleted)) {
 		gone := deleted[revision]
+		fits := func(x key) bool { return gone == (x.Op == "delete") && x.span().Overlaps(span) }
 		for _, w := range l.recent.writes[l.recent.find(revision):l.recent.find(revision+1)] {
-			if (gone && w.Cause == endings.Revoked) || slices.ContainsFunc(w.keys, func(x key) bool {
-				return gone == (x.Op == "delete") && x.span().Overlaps(span)
-			}) {
+			if (gone && w.Cause == endings.Revoked) || slices.ContainsFunc(w.keys, fits) {
 				out = append(out, w.Author)
 			}
 		}
