@@ -28,35 +28,50 @@ func kvRoutes(mux *runtime.ServeMux, conn rpc.Local) map[string]runtime.HandlerF
 	return handlers
 }
 
-// kvJSON returns what protojson gives for the response of a range or a put. For others it is nil.
+// kvJSON returns what protojson gives for a response of kvRoutes. For others it is nil.
 func kvJSON(v any) []byte {
-	const perMessage = 192 // names and numbers
 	switch r := v.(type) {
-	case *pb.PutResponse:
-		b := make(jsonText, 0, perMessage).open().header(r.Header)
-		if r.PrevKv != nil {
-			b = b.name("prev_kv").record(r.PrevKv)
-		}
-		return append(b, '}')
 	case *pb.RangeResponse:
-		size := perMessage
-		for _, kv := range r.Kvs {
-			size += perMessage + base64.StdEncoding.EncodedLen(len(kv.Key)+len(kv.Value))
-		}
-		b := make(jsonText, 0, size).open().header(r.Header)
-		if len(r.Kvs) > 0 {
-			b = append(b.name("kvs"), '[')
-			for _, kv := range r.Kvs {
-				b = append(b.record(kv), ',')
-			}
-			b[len(b)-1] = ']'
-		}
-		if r.More {
-			b = append(b.name("more"), "true"...)
-		}
-		return append(b.int("count", r.Count), '}')
+		return make(jsonText, 0, recordsSize(r.Kvs...)).rangeResponse(r)
+	case *pb.PutResponse:
+		return make(jsonText, 0, recordsSize(r.PrevKv)).putResponse(r)
+	case *pb.DeleteRangeResponse:
+		return make(jsonText, 0, recordsSize(r.PrevKvs...)).deleteResponse(r)
+	case *pb.TxnResponse:
+		return make(jsonText, 0, txnSize(r)).txnResponse(r)
 	}
 	return nil
+}
+
+// perMessage is about the size of the names and numbers of one message.
+const perMessage = 192
+
+// recordsSize returns room for a response with these records.
+func recordsSize(kvs ...*mvccpb.KeyValue) int {
+	size := perMessage
+	for _, kv := range kvs {
+		if kv != nil {
+			size += perMessage + base64.StdEncoding.EncodedLen(len(kv.Key)+len(kv.Value))
+		}
+	}
+	return size
+}
+
+func txnSize(r *pb.TxnResponse) int {
+	size := perMessage
+	for _, op := range r.GetResponses() {
+		switch op := op.Response.(type) {
+		case *pb.ResponseOp_ResponseRange:
+			size += recordsSize(op.ResponseRange.Kvs...)
+		case *pb.ResponseOp_ResponsePut:
+			size += recordsSize(op.ResponsePut.PrevKv)
+		case *pb.ResponseOp_ResponseDeleteRange:
+			size += recordsSize(op.ResponseDeleteRange.PrevKvs...)
+		case *pb.ResponseOp_ResponseTxn:
+			size += txnSize(op.ResponseTxn)
+		}
+	}
+	return size
 }
 
 // jsonText is the beginning of an object. Its methods append, and leave empty fields out.
@@ -104,4 +119,62 @@ func (b jsonText) record(kv *mvccpb.KeyValue) jsonText {
 	b = b.open().bytes("key", kv.Key).int("create_revision", kv.CreateRevision)
 	b = b.int("mod_revision", kv.ModRevision).int("version", kv.Version)
 	return append(b.bytes("value", kv.Value).int("lease", kv.Lease), '}')
+}
+
+func (b jsonText) flag(name string, set bool) jsonText {
+	if !set {
+		return b
+	}
+	return append(b.name(name), "true"...)
+}
+
+// appendList appends a field with an array, and calls item for each element.
+func appendList[T any](b jsonText, name string, all []T, item func(jsonText, T) jsonText) jsonText {
+	if len(all) == 0 {
+		return b
+	}
+	b = append(b.name(name), '[')
+	for _, element := range all {
+		b = append(item(b, element), ',')
+	}
+	b[len(b)-1] = ']'
+	return b
+}
+
+func (b jsonText) rangeResponse(r *pb.RangeResponse) jsonText {
+	b = appendList(b.open().header(r.Header), "kvs", r.Kvs, jsonText.record)
+	return append(b.flag("more", r.More).int("count", r.Count), '}')
+}
+
+func (b jsonText) putResponse(r *pb.PutResponse) jsonText {
+	b = b.open().header(r.Header)
+	if r.PrevKv != nil {
+		b = b.name("prev_kv").record(r.PrevKv)
+	}
+	return append(b, '}')
+}
+
+func (b jsonText) deleteResponse(r *pb.DeleteRangeResponse) jsonText {
+	b = b.open().header(r.Header).int("deleted", r.Deleted)
+	return append(appendList(b, "prev_kvs", r.PrevKvs, jsonText.record), '}')
+}
+
+func (b jsonText) txnResponse(r *pb.TxnResponse) jsonText {
+	b = b.open().header(r.Header).flag("succeeded", r.Succeeded)
+	return append(appendList(b, "responses", r.Responses, jsonText.operation), '}')
+}
+
+func (b jsonText) operation(op *pb.ResponseOp) jsonText {
+	b = b.open()
+	switch op := op.Response.(type) {
+	case *pb.ResponseOp_ResponseRange:
+		b = b.name("response_range").rangeResponse(op.ResponseRange)
+	case *pb.ResponseOp_ResponsePut:
+		b = b.name("response_put").putResponse(op.ResponsePut)
+	case *pb.ResponseOp_ResponseDeleteRange:
+		b = b.name("response_delete_range").deleteResponse(op.ResponseDeleteRange)
+	case *pb.ResponseOp_ResponseTxn:
+		b = b.name("response_txn").txnResponse(op.ResponseTxn)
+	}
+	return append(b, '}')
 }

@@ -12,14 +12,21 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// allFields encodes each field twice. So a field that etcd adds fails the test.
-func allFields(of protoreflect.MessageDescriptor) (b []byte) {
+// allFields encodes each field twice. So a field that etcd adds fails the test. Of a oneof, it
+// encodes the field at the position choice, and in a transaction within that the next one.
+func allFields(of protoreflect.MessageDescriptor, choice int) (b []byte) {
 	for i := range 2 * of.Fields().Len() {
-		f := of.Fields().Get(i / 2)
+		f, within := of.Fields().Get(i/2), choice
+		if oneof := f.ContainingOneof(); oneof != nil {
+			if f != oneof.Fields().Get(choice%oneof.Fields().Len()) {
+				continue
+			}
+			within++
+		}
 		tag := func(t protowire.Type) []byte { return protowire.AppendTag(b, f.Number(), t) }
 		switch f.Kind() {
 		case protoreflect.MessageKind:
-			b = protowire.AppendBytes(tag(protowire.BytesType), allFields(f.Message()))
+			b = protowire.AppendBytes(tag(protowire.BytesType), allFields(f.Message(), within))
 		case protoreflect.BytesKind, protoreflect.StringKind:
 			b = protowire.AppendString(tag(protowire.BytesType), "???"+f.TextName())
 		default:
@@ -30,9 +37,12 @@ func allFields(of protoreflect.MessageDescriptor) (b []byte) {
 }
 
 func FuzzKVJSON(f *testing.F) {
-	messages := []proto.Message{new(pb.PutResponse), new(pb.RangeResponse)}
+	messages := []proto.Message{new(pb.PutResponse), new(pb.RangeResponse),
+		new(pb.DeleteRangeResponse), new(pb.TxnResponse)}
 	for _, m := range messages {
-		f.Add(allFields(m.ProtoReflect().Descriptor()))
+		for choice := range new(pb.ResponseOp).ProtoReflect().Descriptor().Fields().Len() {
+			f.Add(allFields(m.ProtoReflect().Descriptor(), choice))
+		}
 	}
 	f.Add([]byte{})
 	f.Add([]byte("\x0a\x00\x12\x00"))
