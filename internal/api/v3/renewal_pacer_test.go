@@ -20,19 +20,41 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-func TestRenewalPatience(t *testing.T) {
+func TestWhichRenewalsArePeriodic(t *testing.T) {
 	const ms, s = time.Millisecond, time.Second
-	for name, c := range map[string]struct{ ttl, age, want time.Duration }{
-		"etcd's client":               {10 * s, 3500 * ms, 10 * s / 64},
-		"a long lease":                {60 * s, 20 * s, maxPatience},
-		"the shortest lease":          {2 * s, s, 0},
-		"one renewal after the other": {10 * s, s, 0},
-		"near the half":               {10 * s, 4900 * ms, 0},
-		"at the last moment":          {10 * s, 9990 * ms, 0},
-		"a lease that is gone":        {0, 3 * s, 0},
+	for name, c := range map[string]struct {
+		ttl  time.Duration
+		age  time.Duration
+		want bool
+	}{
+		"etcd's client":               {10 * s, 3500 * ms, true},
+		"a long lease":                {60 * s, 20 * s, true},
+		"the shortest lease":          {2 * s, s, false},
+		"one renewal after the other": {10 * s, s, false},
+		"near the half":               {10 * s, 4980 * ms, false},
+		"at the last moment":          {10 * s, 9990 * ms, false},
+		"a lease that is gone":        {0, 3 * s, false},
 	} {
-		assert.Equal(t, c.want, renewalPatience(c.ttl, c.age), name)
+		assert.Equal(t, c.want, isPeriodic(c.ttl, c.age), name)
 	}
+}
+
+func TestDensityFollowsTheRateDownAsWellAsUp(t *testing.T) {
+	var density renewalDensity
+	now := time.Now()
+	denseAfter := func(seconds, rate int) (dense bool) {
+		for range seconds * rate {
+			now = now.Add(time.Second / time.Duration(rate))
+			dense = density.add(now)
+		}
+		return dense
+	}
+	require.False(t, denseAfter(5, denseRenewals*9/10))
+	require.True(t, denseAfter(2, denseRenewals*11/10))
+	require.False(t, denseAfter(3, denseRenewals*9/10))
+	require.True(t, denseAfter(1, 2*denseRenewals))
+	now = now.Add(2 * time.Second)
+	require.False(t, density.add(now), "after a quiet time")
 }
 
 func TestAStreamRemembersFewLeases(t *testing.T) {
@@ -165,24 +187,47 @@ func (r *pacedMember) run(n, periods int, beside func()) time.Duration {
 	return time.Duration(longest.Load())
 }
 
-func TestPeriodicRenewalsShareRounds(t *testing.T) {
-	const instances, patience = 200, 10 * time.Second / patiencePart
+// crowd is a number of instances at one member whose renewals are dense.
+const crowd = 700
+
+func TestDenseRenewalsShareRounds(t *testing.T) {
 	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
-		longest := r.run(instances, 2, func() {})
-		shared := r.rounds.Load() - instances // the first renewal of each has its own round
-		assert.LessOrEqual(t, shared, int64(renewalPeriod/patience+2))
-		assert.LessOrEqual(t, longest, patience)
+		longest := r.run(crowd, 2, func() {})
+		// The first renewal of each has its own round, and so have those that show the density.
+		shared := r.rounds.Load() - crowd - int64(denseRenewals)
+		assert.LessOrEqual(t, shared, int64(renewalPeriod/renewalWindow+2))
+		assert.LessOrEqual(t, longest, renewalWindow)
 	})
+}
+
+func TestSparseRenewalsDoNotWait(t *testing.T) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
+		assert.Equal(t, time.Millisecond, r.run(crowd/2, 4, func() {}))
+	})
+}
+
+// openWindow lets the next periodic renewals wait for a whole window.
+func (r *pacedMember) openWindow() {
+	p := &r.server.pacer
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.lastBegin, p.lastTook = time.Now(), r.roundTime
+	p.density = renewalDensity{since: time.Now(), present: denseRenewals}
+}
+
+func (r *pacedMember) join(id int64) *renewalRound {
+	round := newRenewalRound(wire.Header{}, []int64{id})
+	r.server.pacer.join(r, waitingRenewal{round: round})
+	return round
 }
 
 func TestAFullRoundTakesNoMoreLeases(t *testing.T) {
 	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
-		pacer := renewalPacer{lastBegin: time.Now()}
-		var last *sharedRound
-		for id := range int64(wire.MaxRenewals + 1) {
-			last, _ = pacer.join(r, id, maxPatience)
+		r.openWindow()
+		for id := range int64(wire.MaxRenewals) {
+			r.join(id)
 		}
-		<-last.done
+		<-r.join(wire.MaxRenewals).done
 		assert.EqualValues(t, 2, r.rounds.Load())
 	})
 }
@@ -190,8 +235,8 @@ func TestAFullRoundTakesNoMoreLeases(t *testing.T) {
 func TestSlowRoundsLeaveNoTimeToWait(t *testing.T) {
 	const slow = 200 * time.Millisecond
 	withRegistry(t, slow, func(t *testing.T, r *pacedMember) {
-		r.run(100, 2, func() {})
-		assert.Equal(t, slow, r.run(100, 3, func() {}))
+		r.run(crowd, 2, func() {})
+		assert.Equal(t, slow, r.run(crowd, 3, func() {}))
 	})
 }
 
@@ -199,7 +244,7 @@ func TestSomeRenewalsNeverWait(t *testing.T) {
 	const round = time.Millisecond
 	withRegistry(t, round, func(t *testing.T, r *pacedMember) {
 		assert.Equal(t, round, r.run(1, 4, func() {}), "the only client")
-		r.run(200, 6, func() {
+		r.run(crowd, 6, func() {
 			i := r.connect()
 			assert.Equal(t, round, i.renew(t, 1001), "the first one")
 			assert.Equal(t, round, i.renew(t, 1001), "the next one at once")
@@ -207,6 +252,7 @@ func TestSomeRenewalsNeverWait(t *testing.T) {
 			assert.Equal(t, round, i.renew(t, 1001), "a late one")
 
 			time.Sleep(renewalPeriod)
+			r.openWindow()
 			i.requests <- 1001
 			synctest.Wait()
 			began := time.Now()
@@ -220,14 +266,12 @@ func TestSomeRenewalsNeverWait(t *testing.T) {
 
 func TestASharedRoundEndsForEachStreamByItself(t *testing.T) {
 	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
-		first, leaving, staying := r.connect(), r.connect(), r.connect()
-		all := []*instance{first, leaving, staying}
-		for id, i := range all {
-			i.renew(t, int64(1+id))
-		}
+		leaving, staying := r.connect(), r.connect()
+		leaving.renew(t, 2)
+		staying.renew(t, 3)
 		waitTogether := func() {
 			time.Sleep(renewalPeriod)
-			first.renew(t, 1)
+			r.openWindow()
 			staying.requests <- 3
 			synctest.Wait()
 		}
@@ -249,51 +293,37 @@ func TestASharedRoundEndsForEachStreamByItself(t *testing.T) {
 
 func TestAnOpenLeaseDoesNotWaitForTheDisksWithAClosedOne(t *testing.T) {
 	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
-		first, open, closed := r.connect(), r.connect(), r.connect()
+		open, closed := r.connect(), r.connect()
 		closed.renew(t, 3)
 		r.elections.Add(1)
 		r.closed.Store(3)
-		first.renew(t, 1)
 		open.renew(t, 2)
 
 		time.Sleep(renewalPeriod)
-		first.renew(t, 1) // the next shared round waits for more leases
+		r.openWindow()
 		closed.requests <- 3
 		synctest.Wait()
-		assert.LessOrEqual(t, open.renew(t, 2), maxPatience)
+		assert.LessOrEqual(t, open.renew(t, 2), renewalWindow)
 		<-closed.responses
 	})
 }
 
 func TestRenewalsShareRoundsAgainAfterAnElection(t *testing.T) {
-	const instances, periods = 200, 8
+	const instances, periods = crowd, 8
 	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
 		r.run(instances, periods, func() { r.elections.Add(1) })
 		// Each instance has a round of its own at its start, and one after the election.
-		assert.Less(t, r.rounds.Load(), int64(4*instances))
+		assert.Less(t, r.rounds.Load(), int64(instances*periods/2))
 	})
 }
 
 func TestEachLeaseOfASharedRoundGetsItsOwnTTL(t *testing.T) {
 	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
-		pacer := renewalPacer{lastBegin: time.Now()}
-		pacer.join(r, 1, maxPatience)
-		ttls, err := pacer.renew(t.Context(), r, -1, maxPatience, nil)
-		require.NoError(t, err)
-		assert.Equal(t, []int64{0}, ttls, "its client must learn that the lease is gone")
+		r.openWindow()
+		living, gone := r.join(1), r.join(-1)
+		<-gone.done
+		assert.Equal(t, []int64{10}, living.ttls)
+		assert.Equal(t, []int64{0}, gone.ttls, "its client must learn that the lease is gone")
 		assert.EqualValues(t, 1, r.rounds.Load())
-	})
-}
-
-func TestTheShortestPatienceBeginsASharedRound(t *testing.T) {
-	const round, short = time.Millisecond, 50 * time.Millisecond
-	withRegistry(t, round, func(t *testing.T, r *pacedMember) {
-		began := time.Now()
-		pacer := renewalPacer{lastBegin: began}
-		pacer.join(r, 1, maxPatience)
-		pacer.join(r, 2, short)
-		shared, _ := pacer.join(r, 3, maxPatience)
-		<-shared.done
-		assert.Equal(t, short+round, time.Since(began))
 	})
 }
