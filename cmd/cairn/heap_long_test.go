@@ -19,10 +19,10 @@ var garbage []byte
 // startTuner tunes the collector of this process until the test ends.
 func startTuner(t *testing.T, limit int64) {
 	t.Setenv("GOMEMLIMIT", "")
-	percent, soft := debug.SetGCPercent(maxGCPercent), debug.SetMemoryLimit(1<<40)
+	percent, soft := debug.SetGCPercent(startGCPercent), debug.SetMemoryLimit(1<<40)
 	tuner := &heapTuner{serving: new(atomic.Bool), limit: limit, quit: make(chan struct{})}
 	tuner.serving.Store(true)
-	tuner.wg.Go(tuner.setPercent)
+	tuner.wg.Go(tuner.run)
 	t.Cleanup(func() {
 		tuner.stop()
 		debug.SetGCPercent(percent)

@@ -48,10 +48,14 @@ func (l Limit) KeptValues() int64 { return l.part(16, 256<<20) }
 // AppliedEntries is for the entries of the log that stay in memory for slow members.
 func (l Limit) AppliedEntries() int64 { return l.part(32, 64<<20) }
 
+// SpareEntries is the part of AppliedEntries that stays in memory if no member waits for it.
+func (l Limit) SpareEntries() int64 { return l.part(128, 2<<20) }
+
 // UnappliedEntries is for the entries that a member has received and not applied.
 func (l Limit) UnappliedEntries() int64 { return l.part(8, 128<<20) }
 
-// EngineBuffer is the size of the engine's cache, and of each of its buffers for writes.
+// EngineBuffer is the largest size of the engine's cache, and a quarter of that of its buffers for
+// writes.
 func (l Limit) EngineBuffer() int64 { return l.part(32, 16<<20) }
 
 // Index is the size of the index at which a member refuses writes, or 0 if the limit is 0. The rest
