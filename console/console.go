@@ -75,7 +75,10 @@ type file struct {
 	zip   func() []byte // made at the first request
 }
 
-type pages struct{ files map[string]*file }
+// pages takes memory for the files at the first request: most members never get one.
+type pages struct {
+	files func() (map[string]*file, error)
+}
 
 // New returns the handler of everything below Path.
 func New(cfg Config) (http.Handler, error) {
@@ -84,11 +87,15 @@ func New(cfg Config) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &pages{files: map[string]*file{}}
+	return &pages{sync.OnceValues(func() (map[string]*file, error) { return load(settings) })}, nil
+}
+
+func load(settings []byte) (map[string]*file, error) {
 	entries, err := fs.ReadDir(dist, "dist")
 	if err != nil {
 		return nil, err
 	}
+	files := map[string]*file{}
 	for _, e := range entries {
 		b, err := dist.ReadFile("dist/" + e.Name())
 		if err != nil {
@@ -97,9 +104,9 @@ func New(cfg Config) (http.Handler, error) {
 		if e.Name() == index {
 			b = bytes.Replace(b, []byte("SETTINGS"), []byte(html.EscapeString(string(settings))), 1)
 		}
-		p.files[e.Name()] = newFile(e.Name(), b)
+		files[e.Name()] = newFile(e.Name(), b)
 	}
-	return p, nil
+	return files, nil
 }
 
 const index = "index.html"
@@ -144,7 +151,12 @@ func (p *pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	} {
 		h.Set(k, v)
 	}
-	f := p.files[name]
+	files, err := p.files()
+	if err != nil {
+		http.Error(w, "The console cannot be loaded: "+err.Error(), http.StatusInternalServerError)
+		return
+	}
+	f := files[name]
 	if f == nil {
 		http.Error(w, "The console has no such page. It begins at "+Path+".", http.StatusNotFound)
 		return

@@ -98,7 +98,9 @@ func TestSizes(t *testing.T) {
 	require.NoError(t, err)
 	start, all := 0, 0
 	page := body(t, get(t, h, Path).Body)
-	for name, f := range h.(*pages).files {
+	files, err := h.(*pages).files()
+	require.NoError(t, err)
+	for name, f := range files {
 		all += len(f.plain)
 		if strings.Contains(page, `"`+name+`"`) {
 			start += len(f.zip())
@@ -150,4 +152,12 @@ func TestReportsInChinese(t *testing.T) {
 			require.Regexp(t, `(?m)^  "?`+m[1]+`"?: \(`, string(texts))
 		}
 	}
+}
+
+func TestTheFilesAreLoadedAtTheFirstRequest(t *testing.T) {
+	allocations := testing.AllocsPerRun(5, func() {
+		_, err := New(Config{Mode: On})
+		require.NoError(t, err)
+	})
+	require.Less(t, allocations, 15.0)
 }
