@@ -29,7 +29,7 @@ func (e *Engine) outlasts(err error) bool {
 func (e *Engine) writable() error {
 	return vfs.Retry(e.awaitSpace, func() error {
 		err := e.fail.err()
-		if e.outlasts(err) && e.size.pending.Load() < int64(e.opts.MemTableSize/4) {
+		if e.outlasts(err) && e.size.pending.Load() < e.debts.memTable/4 {
 			return nil
 		}
 		return err

@@ -81,7 +81,7 @@ func (im *importer) change(s engine.Space, key, value []byte, deleted bool) (err
 	}
 	// The tables get the size of those that Flush writes. A table with two spaces would overlap all
 	// tables between its keys.
-	if s != im.space || im.bytes >= int64(im.engine.opts.MemTableSize) {
+	if s != im.space || im.bytes >= im.engine.debts.memTable {
 		im.closeTable()
 	}
 	if im.table == nil {

@@ -1,0 +1,39 @@
+package pebble
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/stretchr/testify/require"
+)
+
+func TestTheCacheHasItsWholeSizeOnlyWhileReadsAreFrequent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache := pebble.NewCache(defaultCacheSize)
+		defer cache.Unref()
+		var c cacheSizer
+		c.start(cache, defaultCacheSize)
+		defer c.close()
+		wholeAfter := func(perSecond int) bool {
+			for range 2 * perSecond * int(quietTime/time.Second) {
+				time.Sleep(time.Second / time.Duration(perSecond))
+				c.noteRead()
+			}
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return c.unreserve == nil
+		}
+		require.False(t, wholeAfter(100))
+		require.True(t, wholeAfter(500))
+		require.False(t, wholeAfter(100))
+		require.True(t, wholeAfter(500))
+	})
+}
+
+func TestSmallMemTablesLetAsMuchWaitForTheDisk(t *testing.T) {
+	opts := pebbleOptions(nil, Options{}.withDefaults(), nil)
+	require.EqualValues(t, maxPiece, opts.MemTableSize)
+	require.Equal(t, memTables*defaultMemTableSize, maxPiece*opts.MemTableStopWritesThreshold)
+}
