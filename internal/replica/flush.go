@@ -51,7 +51,9 @@ func (r *Replica) Flushed(now time.Duration, v *machine.View) {
 		return // another database has taken its place, or nobody knows what is on the disk
 	}
 	r.marked = v.Applied
-	r.append(now, &AppendJob{
-		Mark: &Mark{Index: v.Applied, Term: v.Term, ConfState: v.Cluster.ConfState()},
-	})
+	job := &AppendJob{Mark: &Mark{Index: v.Applied, Term: v.Term, ConfState: v.Cluster.ConfState()}}
+	if !r.shared.DiskFull() {
+		job.Keep = r.node.RecentBefore(v.Applied)
+	}
+	r.append(now, job)
 }

@@ -84,14 +84,14 @@ func (w *Write) Next(jobs []*AppendJob) (left []*AppendJob) {
 	clear(w.entries)
 	w.entries = w.entries[:0]
 	add := Step{Kind: StepAppend}
-	var mark *Mark
+	var marking *AppendJob
 	for _, j := range w.Jobs {
 		w.entries = append(w.entries, j.Entries...)
 		if j.HardState != nil {
 			add.HardState = j.HardState
 		}
 		if j.Mark != nil {
-			mark = j.Mark
+			marking = j
 		}
 		add.Sync = add.Sync || j.MustSync
 	}
@@ -104,9 +104,10 @@ func (w *Write) Next(jobs []*AppendJob) (left []*AppendJob) {
 	}
 	add.Sync = add.Sync && !sabotage.On(w.sabotage.NoSync)
 	w.Steps = append(w.Steps, add)
-	if mark != nil {
-		w.Steps = append(w.Steps,
-			Step{Kind: StepMark, Mark: *mark}, Step{Kind: StepRelease, Mark: *mark})
+	if marking != nil {
+		release := Step{Kind: StepRelease, Mark: *marking.Mark}
+		release.Mark.Index -= marking.Keep
+		w.Steps = append(w.Steps, Step{Kind: StepMark, Mark: *marking.Mark}, release)
 	}
 	return left
 }

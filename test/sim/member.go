@@ -266,6 +266,8 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 				PreVote:       p.preVote,
 				SuspectEarly:  p.suspectEarly && !m.etcd(),
 				KeepEntries:   p.keepEntries,
+				// In every other life, most recent entries are only on the disk.
+				SpareBytes: [...]int64{0, 512}[(m.n+int(m.life))%2],
 			},
 			Name:            m.id.Name,
 			Version:         serverVersion,

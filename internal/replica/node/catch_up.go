@@ -44,11 +44,16 @@ type LogRead struct {
 	last    uint64
 	bytes   int
 	entries []*raftpb.Entry // nil if they cannot be read
+	// fromStart tells that the member has no entry, and that all entries are recent.
+	fromStart bool
 }
 
 // Do reads the entries. Any goroutine may call it. After an error, the member gets a snapshot.
 func (q *LogRead) Do(log DiskLog) (err error) {
-	if q.after.Term, err = log.Term(q.after.Index); err == nil {
+	if !q.fromStart {
+		q.after.Term, err = log.Term(q.after.Index)
+	}
+	if err == nil {
 		q.entries, err = log.Entries(q.after.Index+1, q.last, q.bytes)
 		q.entries = cluster.FromOldLog(q.entries)
 	}
@@ -66,6 +71,8 @@ type catchUp struct {
 	read    *LogRead      // of readLog
 	// slowness is about the time that entries need to reach the member and its disk.
 	slowness time.Duration
+	// onlyRecent is set until the first step: a member that needs older entries gets a snapshot.
+	onlyRecent bool
 }
 
 type catchUpStep int
@@ -87,7 +94,7 @@ func (n *Node) FarBehind(id cluster.ID) bool {
 }
 
 // PreferEntries tells whether the state is so large that the entries on the disk are cheaper than a
-// snapshot. If it is not, a member gets them only after a snapshot.
+// snapshot. If it is not, a member gets only recent ones, and those after a snapshot.
 func (n *Node) PreferEntries(prefer bool) { n.preferEntries = prefer }
 
 // catchUpOf returns nil if the member has no catch-up in the present term.
@@ -102,6 +109,7 @@ func (n *Node) catchUpOf(id uint64) *catchUp {
 
 func (n *Node) beginStep(c *catchUp, step catchUpStep) {
 	c.step, c.since, c.read = step, n.now, nil
+	c.onlyRecent = c.onlyRecent && step == awaitAnswer
 }
 
 // fellBehind handles raft's request for a snapshot.
@@ -111,9 +119,9 @@ func (n *Node) fellBehind(id uint64) {
 	}
 	c := n.catchUpOf(id)
 	if c == nil {
-		c = &catchUp{id: id, term: n.Term()}
+		c = &catchUp{id: id, term: n.Term(), onlyRecent: !n.preferEntries && !n.quarantined}
 		n.catchUps = append(n.catchUps, c)
-		if !n.preferEntries && !n.quarantined {
+		if c.onlyRecent && n.recent.after >= n.trimmed { // raft has offered all recent entries
 			n.askForSnapshot(c)
 			return
 		}
@@ -152,7 +160,7 @@ func (n *Node) continueCatchUp(m *raftpb.Message) {
 	switch match, waits := n.raftWaitsFor(c.id); {
 	case !waits || match >= n.trimmed:
 		n.handBack(c)
-	case match < n.forgotten:
+	case match < n.forgotten, c.onlyRecent && !n.quarantined && match < n.recent.after:
 		n.askForSnapshot(c)
 	default:
 		bytes := maxMessageBytes // a slow link must carry the message before its write times out
@@ -163,7 +171,8 @@ func (n *Node) continueCatchUp(m *raftpb.Message) {
 		}
 		n.beginStep(c, readLog)
 		c.read = &LogRead{To: cluster.ID(c.id), after: Position{Index: match},
-			last: min(n.applied, match+readEntries), bytes: bytes}
+			last: min(n.applied, match+readEntries), bytes: bytes,
+			fromStart: match == 0 && n.recent.after == 0}
 		n.logReads = append(n.logReads, c.read)
 	}
 }
@@ -217,6 +226,7 @@ func (n *Node) SnapshotSent(id cluster.ID, ok bool) {
 
 // tickCatchUps asks members again that have not answered, and ends catch-ups.
 func (n *Node) tickCatchUps() {
+	_ = n.Trim() // a member may have caught up since the last write; its next caller gets an error
 	n.catchUps = slices.DeleteFunc(n.catchUps, func(c *catchUp) bool {
 		match, _, member := n.Progress(cluster.ID(c.id))
 		_, waits := n.raftWaitsFor(c.id)
