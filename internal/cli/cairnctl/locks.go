@@ -3,7 +3,6 @@ package cairnctl
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,7 +14,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
@@ -109,11 +107,11 @@ func (l groupListing) run(a *app, cmd *cobra.Command, q *inspectpb.GroupsRequest
 	}
 	defer l.noteBesides(a, page.Groups)
 	page.Groups = withoutDrained(page.Groups)
-	encoded, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(page)
+	encoded, err := groupsAsJSON(page)
 	if err != nil {
 		return err
 	}
-	return a.print(view{json: json.RawMessage(encoded), simple: func(t *text) { l.print(t, page) }})
+	return a.print(view{json: encoded, simple: func(t *text) { l.print(t, page) }})
 }
 
 // withoutDrained keeps drained addresses out of standard output: scripts wait until they are gone.

@@ -24,12 +24,16 @@ func TestServicesShowAddressesAndMetadata(t *testing.T) {
 		"/microservices/order/1", `{"id":"1","version":"v2","endpoints":["grpc://a:1","http://a:2"]}`,
 		"/micro/registry/mail/1", `{"endpoints":[`+methods+`],"nodes":[{"id":"1","address":"b:1"}]}`,
 		"kitex/registry-etcd/pay/c:1", `{"address":"c:1","weight":10,"tags":{"zone":"\u001b"}}`,
+		"traefik/http/services/api/loadbalancer/servers/1/url", "http://e:1",
+		"/skydns/local/example/api/1", `{"host":"10.0.0.5","port":80}`,
 		"web/node-1", "d:1", "session/7", "ann")
 	m.Put(0, "config/database", "db:5432")
 	require.Regexp(t, `^SERVICE +ADDRESS +LEASE +TIME LEFT +RENEWED BY +LAYOUT +METADATA
 /micro/registry/mail +b:1 +\w{16} .* of 1h0m0s .* go-micro +-
 /microservices/order +grpc://a:1,http://a:2 .* Kratos +version=v2
+/skydns/local/example/api +10.0.0.5:80 .* CoreDNS +-
 kitex/registry-etcd/pay +c:1 .* Kitex +weight=10 zone=\\x1b
+traefik/http/services/api +http://e:1 .* Traefik +-
 web +d:1 .* host:port +-
 $`, m.OK("services"))
 	require.Equal(t, "No locks were found.\n", m.OK("locks"))
@@ -115,7 +119,8 @@ func TestADrainedInstanceStaysInTheList(t *testing.T) {
 	}
 	m.Put(m.NewLease(), "web/c:1", `{"Addr":"c:1"}`)
 	stdout, _ = m.Run(0, "", "services -w json")
-	require.Contains(t, stdout, "c:1")
+	require.Contains(t, stdout, `"name":"web"`)
+	require.Contains(t, stdout, `"key":"web/c:1"`)
 	require.NotContains(t, stdout, "a:1")
 	m.OK("del web/c:1")
 	m.OK("del web/a:1/drained")

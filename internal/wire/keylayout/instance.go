@@ -18,6 +18,8 @@ const (
 	Kratos    = "Kratos"
 	Kitex     = "Kitex"
 	GoMicro   = "go-micro"
+	Traefik   = "Traefik"
+	CoreDNS   = "CoreDNS"
 	GoZero    = "go-zero"
 	HostPort  = "host:port"
 )
@@ -30,18 +32,30 @@ type Instance struct {
 	Metadata  map[string]string
 }
 
-// layouts has a row for each registry. The first one that reads a key wins. The rows do not look at
-// the start of a key, because users can choose it in each framework.
-var layouts = []struct {
+// Layout is the form in which one registry stores its instances.
+type Layout struct {
 	name string
 	read func(entry) (addresses []string, metadata map[string]string)
-}{
-	{Endpoints, readEndpoints}, // NAME/ADDRESS or NAME/ID
-	{Kratos, readKratos},       // /microservices/NAME/ID
-	{Kitex, readKitex},         // kitex/registry-etcd/NAME/ADDRESS
-	{GoMicro, readGoMicro},     // /micro/registry/NAME/ID
-	{GoZero, readGoZero},       // NAME/LEASE in decimal
-	{HostPort, readHostPort},   // NAME/ID, also of go-zero if the user has set the ID
+	// write returns the key below the service, and the value. It is nil if cairn only reads.
+	write func(Announcement) (below string, value any)
+	// root comes before the name of a service, unless the user has chosen another one.
+	root string
+	// schemes are those that the value can hold. The first one is the default.
+	schemes []string
+}
+
+// layouts has a row for each registry. The first one that reads a key wins. The rows read a key
+// with any root, because users can choose it in each framework.
+var layouts = []Layout{
+	{Endpoints, readEndpoints, writeEndpoints, "", nil},
+	{Kratos, readKratos, writeKratos, "/microservices/",
+		[]string{"grpc", "grpcs", "http", "https"}},
+	{Kitex, readKitex, writeKitex, "kitex/registry-etcd/", nil},
+	{GoMicro, readGoMicro, writeGoMicro, "/micro/registry/", []string{"grpc", "http"}},
+	{Traefik, readTraefik, writeTraefik, "traefik/http/services/", []string{"http", "https", "h2c"}},
+	{CoreDNS, readCoreDNS, writeCoreDNS, dnsRoot, nil},
+	{GoZero, readGoZero, writeGoZero, "", nil},
+	{HostPort, readHostPort, nil, "", nil}, // NAME/ID, also of go-zero if the user has set the ID
 }
 
 // entry is a key, with the fields that any layout has in its value.
@@ -53,9 +67,12 @@ type entry struct {
 		Addr      json.RawMessage
 		Address   json.RawMessage
 		Endpoints json.RawMessage
+		Host      json.RawMessage
 		ID        json.RawMessage
 		Metadata  json.RawMessage
 		Nodes     json.RawMessage
+		Port      json.RawMessage
+		TTL       json.RawMessage
 		Tags      json.RawMessage
 		Version   json.RawMessage
 		Weight    json.RawMessage
@@ -72,6 +89,9 @@ func InstanceOf(key, value string, lease int64) (_ Instance, ok bool) {
 	for _, layout := range layouts {
 		if addresses, metadata := layout.read(e); len(addresses) > 0 {
 			service, ok := ServiceOf(key, addresses[0])
+			if layout.name == Traefik { // its keys have several parts below the service
+				service = traefikKey.FindStringSubmatch(key)[1]
+			}
 			return Instance{layout.name, service, addresses, metadata}, ok
 		}
 	}
@@ -119,6 +139,31 @@ func readGoMicro(e entry) ([]string, map[string]string) {
 	metadata := flatten(nodes[0].Metadata)
 	addMissing(metadata, "version", e.fields.Version)
 	return []string{nodes[0].Address}, metadata
+}
+
+// traefikKey matches the key of a server. Traefik ignores the case of its options.
+var traefikKey = regexp.MustCompile(
+	`(?is)^(.*/http/services/[^/]+)/loadbalancer/servers/[^/]+/url$`)
+
+func readTraefik(e entry) ([]string, map[string]string) {
+	if !strings.Contains(e.value, "://") || !traefikKey.MatchString(e.key) {
+		return nil, nil
+	}
+	return []string{strings.ToValidUTF8(e.value, "\ufffd")}, nil
+}
+
+// readCoreDNS needs more than a host and a port, because many settings have these two fields.
+func readCoreDNS(e entry) ([]string, map[string]string) {
+	host, port := decoded[string](e.fields.Host), decoded[uint16](e.fields.Port)
+	withOwnRoot := e.lease != 0 && strings.HasPrefix(e.key, "/") && port != 0 && e.fields.TTL != nil
+	address := net.JoinHostPort(host, strconv.Itoa(int(port)))
+	switch {
+	case !isHostPort(address), !withOwnRoot && !strings.HasPrefix(e.key, dnsRoot):
+		return nil, nil
+	case port == 0:
+		return []string{host}, nil
+	}
+	return []string{address}, nil
 }
 
 func readGoZero(e entry) ([]string, map[string]string) {
