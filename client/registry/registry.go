@@ -6,6 +6,7 @@ package registry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -13,12 +14,22 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/internal/session"
 	"github.com/cairn-kv/cairn/client/naming/endpoints"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+)
+
+var (
+	// ErrDrained says that an operator has taken the instance out of service.
+	ErrDrained = errors.New("the instance is drained")
+
+	errLost = errors.New("its key or its lease is gone")
 )
 
 // Service is a service with a name. It holds nothing; only Client and Name are required.
@@ -46,6 +57,13 @@ type Registration struct {
 	cancel  context.CancelFunc
 	ended   sync.WaitGroup
 	mark    mark // as the last registration has found it
+
+	// record returns the key and the value of the instance for a lease.
+	record  func(client.LeaseID) (key, value string)
+	markKey string      // empty if the layout has no marks
+	report  func(error) // gets the result of each attempt to register
+	leaving sync.Mutex
+	last    *concurrency.Session // of the last registration, until its lease is revoked
 }
 
 // mark is the state of the key that drains an instance.
@@ -54,7 +72,7 @@ type mark int
 const (
 	unmarked mark = iota
 	drained
-	unreadable // the user has no permission for the key, so nobody can drain the instance
+	unreadable // the layout has no mark, or the user may not read it: nobody can drain the instance
 )
 
 // Register announces an instance until Close, or until the process dies. If its key is deleted or
@@ -72,60 +90,93 @@ func (s Service) Register(ctx context.Context, in Instance) (*Registration, erro
 	if in.Addr, err = reachableAddr(ctx, s.Client, in.Addr); err != nil {
 		return nil, err
 	}
-	r := &Registration{service: s, in: in}
-	current, err := r.register(ctx)
+	if s.Name == "" {
+		return nil, errors.New("invalid target")
+	}
+	value, err := keylayout.EndpointValue(in.Addr, in.Metadata)
 	if err != nil {
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	key := s.Name + "/" + in.Addr
+	r := &Registration{service: s, in: in, markKey: key + keylayout.DrainSuffix,
+		record: func(client.LeaseID) (string, string) { return key, value }}
+	r.report = func(err error) {
+		if errors.Is(err, ErrDrained) {
+			s.Client.GetLogger().Sugar().Warnw(
+				"the instance is drained: delete the key to announce it again", "key", r.markKey)
+		}
+	}
+	if err := r.register(ctx); err != nil {
 		return nil, err
 	}
 	r.ctx, r.cancel = context.WithCancel(s.Client.Ctx())
-	r.ended.Go(func() { r.stay(current) })
+	r.ended.Go(r.stay)
 	return r, nil
 }
 
 // Addr returns the address that callers get.
 func (r *Registration) Addr() string { return r.in.Addr }
 
-func (r *Registration) register(ctx context.Context) (*concurrency.Session, error) {
-	m, err := endpoints.NewManager(r.service.Client, r.service.Name)
-	if err != nil {
-		return nil, err
-	}
-	return session.For(ctx, r.service.Client, r.service.TTL, func(s *concurrency.Session) error {
-		switch found, err := r.service.Client.Get(ctx, r.markKey(), client.WithCountOnly()); {
-		case errors.Is(err, rpctypes.ErrPermissionDenied):
-			r.mark = unreadable
-		case err != nil:
+func (r *Registration) register(ctx context.Context) error {
+	c := r.service.Client
+	next, err := session.For(ctx, c, r.service.TTL, func(s *concurrency.Session) (err error) {
+		if r.mark, err = r.readMark(ctx); err != nil || r.mark == drained {
 			return err
-		case found.Count > 0:
-			r.mark = drained
-			r.service.Client.GetLogger().Sugar().Warnw(
-				"the instance is drained: delete the key to announce it again", "key", r.markKey())
-			return nil
-		default:
-			r.mark = unmarked
 		}
-		return m.AddEndpoint(ctx, r.key(),
-			endpoints.Endpoint{Addr: r.in.Addr, Metadata: r.in.Metadata},
-			client.WithLease(s.Lease()))
+		key, value := r.record(s.Lease())
+		_, err = c.Txn(ctx).Then(client.OpPut(key, value, client.WithLease(s.Lease()))).Commit()
+		return err
 	})
+	if err != nil {
+		r.report(err)
+		return err
+	}
+
+	// The old lease may have outlived an outage. Its key stays, unless the new one has replaced it.
+	if r.last != nil && (r.mark == drained || r.key(r.last) != r.key(next)) {
+		_ = session.End(r.last) // otherwise that key goes with its lease
+	}
+	r.last = next
+	if r.mark == drained {
+		r.report(fmt.Errorf("%w: delete the key %s to restore it", ErrDrained, r.markKey))
+	} else {
+		r.report(nil)
+	}
+	return nil
 }
 
-func (r *Registration) key() string { return r.service.Name + "/" + r.in.Addr }
+func (r *Registration) readMark(ctx context.Context) (mark, error) {
+	if r.markKey == "" {
+		return unreadable, nil
+	}
+	switch found, err := r.service.Client.Get(ctx, r.markKey, client.WithCountOnly()); {
+	case errors.Is(err, rpctypes.ErrPermissionDenied):
+		return unreadable, nil
+	case err != nil:
+		return unmarked, err
+	case found.Count > 0:
+		return drained, nil
+	}
+	return unmarked, nil
+}
 
-func (r *Registration) markKey() string { return r.key() + keylayout.DrainSuffix }
+func (r *Registration) key(s *concurrency.Session) string {
+	key, _ := r.record(s.Lease())
+	return key
+}
 
 // awaitChange returns when the registration is out of date, or closed. Another process with the
 // same address may take the key over: to take it back would never end.
 func (r *Registration) awaitChange(current *concurrency.Session) (marked bool) {
-	key := r.key()
+	key := r.key(current)
 	if r.mark == drained {
-		key = r.markKey()
+		key = r.markKey
 	}
 	var watching sync.WaitGroup
 	ctx, cancel := context.WithCancel(r.ctx)
 	if r.mark == unmarked {
 		watching.Go(func() {
-			session.AwaitKey(ctx, current, r.markKey())
+			session.AwaitKey(ctx, current, r.markKey)
 			marked = ctx.Err() == nil && current.Ctx().Err() == nil
 			cancel()
 		})
@@ -137,35 +188,54 @@ func (r *Registration) awaitChange(current *concurrency.Session) (marked bool) {
 }
 
 // stay registers again when the key or the session is lost, and when the mark comes or goes.
-func (r *Registration) stay(current *concurrency.Session) {
+func (r *Registration) stay() {
 	for {
-		if marked := r.awaitChange(current); marked || r.ctx.Err() != nil {
-			_ = session.End(current) // otherwise the instance goes with its lease
+		if marked := r.awaitChange(r.last); marked {
+			_ = session.End(r.last) // otherwise the instance goes with its lease
 		}
-		current.Orphan()
+		r.last.Orphan()
 		if r.ctx.Err() != nil {
 			return
 		}
-		for {
-			next, err := r.register(r.ctx)
-			if err == nil {
-				current = next
-				break
-			}
-			select {
-			case <-time.After(session.RetryPause):
-			case <-r.ctx.Done():
-				return
-			}
+		if r.mark != drained {
+			r.report(errLost)
+		}
+		if !r.insist() {
+			return
 		}
 	}
 }
 
+// insist tries to register until that succeeds, or the registration is closed.
+func (r *Registration) insist() (registered bool) {
+	for r.register(r.ctx) != nil {
+		if clock.Sleep(r.ctx, session.RetryPause) != nil {
+			return false
+		}
+	}
+	return true
+}
+
 // Close removes the instance. It waits 5 s at most; then the end of the lease removes it.
 func (r *Registration) Close() error {
+	_ = r.leave()
+	return nil
+}
+
+// leave returns an error if the instance may still be listed.
+func (r *Registration) leave() error {
+	r.leaving.Lock()
+	defer r.leaving.Unlock()
 	r.cancel()
 	r.ended.Wait()
-	return nil
+	if r.last == nil {
+		return nil
+	}
+	err := session.End(r.last)
+	if err == nil {
+		r.last = nil
+	}
+	return err
 }
 
 // Instances gives all live instances in the order of their addresses, now and after each change.

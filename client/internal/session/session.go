@@ -41,15 +41,20 @@ func Warn(c *client.Client, kind, name string, life time.Duration) {
 	}
 }
 
+// Life returns the TTL of a session for the field TTL.
+func Life(field time.Duration) time.Duration {
+	if field <= 0 {
+		return defaultTTL
+	}
+	return field
+}
+
 // New begins a session with a TTL of whole seconds, 15 s if it is 0. ctx limits only the begin.
 func New(
 	ctx context.Context, c *client.Client, life time.Duration,
 ) (*concurrency.Session, error) {
-	if life <= 0 {
-		life = defaultTTL
-	}
 	return concurrency.NewSession(c, concurrency.WithStartContext(ctx),
-		concurrency.WithTTL(int(ttl.Seconds(life))))
+		concurrency.WithTTL(int(ttl.Seconds(Life(life)))))
 }
 
 // For begins a session for one purpose: f puts a key with it. If f fails, the session ends, 5 s
