@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/cli/supervise/service"
 )
 
 // maxSettings bounds the keys of a prefix, so that a prefix that is too short fails quickly.
@@ -17,8 +21,10 @@ const maxSettings = 10_000
 // asFolder keeps app from taking the keys of app2.
 func asFolder(prefix string) string { return strings.TrimSuffix(prefix, "/") + "/" }
 
-// readLayers reads all prefixes in one transaction, so the program never gets half of a change.
-func readLayers(ctx context.Context, kv client.KV, prefixes []string) ([]layer, error) {
+// readSettings reads all prefixes in one transaction, so the program never gets half of a change.
+func readSettings(
+	ctx context.Context, kv client.KV, prefixes []string,
+) (settings service.Settings, _ error) {
 	layers := make([]layer, len(prefixes))
 	reads := make([]client.Op, len(prefixes))
 	for i, prefix := range prefixes {
@@ -29,24 +35,60 @@ func readLayers(ctx context.Context, kv client.KV, prefixes []string) ([]layer, 
 	response, err := kv.Do(ctx, client.OpTxn(nil, reads, nil))
 	switch {
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
-		return nil, fmt.Errorf("%w: the user must be allowed to read each of %q", err, prefixes)
+		return settings, fmt.Errorf("%w: the user must be allowed to read each of %q", err, prefixes)
 	case errors.Is(err, rpctypes.ErrUserEmpty):
-		return nil, fmt.Errorf("%w: give --user", err)
+		return settings, fmt.Errorf("%w: give --user", err)
 	case err != nil:
-		return nil, err
+		return settings, err
 	}
 
 	for i, one := range response.Txn().Responses {
 		found := one.GetResponseRange()
-		if found.More {
-			return nil, fmt.Errorf("%q has %d keys, and at most %d can be variables: name a "+
-				"longer prefix", layers[i].prefix, found.Count, maxSettings)
-		}
-		if len(found.Kvs) == 0 { // after a typing mistake, production would get the defaults
-			return nil, fmt.Errorf("no key is below %q: `cairn ls` shows the prefixes",
-				layers[i].prefix)
+		settings.Refusal = checkCount(layers[i].prefix, found)
+		if settings.Refusal != nil {
+			return settings, nil
 		}
 		layers[i].keys = found.Kvs
+		for _, kv := range found.Kvs {
+			settings.Revision = max(settings.Revision, kv.ModRevision)
+		}
 	}
-	return layers, nil
+	settings.Variables, settings.Refusal = variablesOf(layers)
+	return settings, nil
+}
+
+func checkCount(prefix string, found *pb.RangeResponse) error {
+	switch {
+	case found.More:
+		return fmt.Errorf("%q has %d keys, and at most %d can be variables: name a longer prefix",
+			prefix, found.Count, maxSettings)
+	case len(found.Kvs) == 0: // after a typing mistake, production would get the defaults
+		return fmt.Errorf("no key is below %q: `cairn ls` shows the prefixes", prefix)
+	}
+	return nil
+}
+
+// watchSettings gives the revision of each change below the prefixes, until ctx ends. It also gives
+// one when a watch begins, for the changes that came before.
+func watchSettings(ctx context.Context, c *client.Client, prefixes []string) <-chan int64 {
+	changes := make(chan int64)
+	ctx = client.WithRequireLeader(ctx) // a member that is cut off would be silent
+	follow := func(prefix string) {
+		table := client.Table[string]{Client: c, Prefix: asFolder(prefix)}
+		for batch := range table.FollowBatches(ctx) { // after an error, the read names the cause
+			select {
+			case changes <- batch.Revision:
+			case <-ctx.Done():
+			}
+		}
+	}
+	for _, prefix := range prefixes {
+		go func() {
+			for ctx.Err() == nil {
+				follow(prefix)
+				_ = clock.Sleep(ctx, time.Second) // the user may get a permission back
+			}
+		}()
+	}
+	return changes
 }

@@ -22,6 +22,9 @@ func (c *Command) Run() Result {
 	for stop, lost, expired := c.Stop, c.Lost, false; ; {
 		select {
 		case err := <-ended:
+			if c.Ended != nil {
+				c.Ended()
+			}
 			if err == nil {
 				return Result{}
 			}

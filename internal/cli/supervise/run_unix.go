@@ -25,6 +25,13 @@ type order struct {
 	Stop        bool // end the command
 	Interrupted bool // with Stop: the terminal has sent SIGINT to the command
 	Terminal    bool // the command reads from the terminal
+	Server      bool // see Command.Ended
+}
+
+// report is a message of the supervisor. The last one has the result.
+type report struct {
+	Result
+	Early bool // the first process of a server has ended
 }
 
 // systemClock returns a monotonic time that all processes share.
@@ -54,8 +61,7 @@ func (c *Command) Run() Result {
 	defer func() { _ = link.Close() }()
 	ended := make(chan Result, 1)
 	go func() {
-		var r Result
-		unread := json.NewDecoder(link).Decode(&r)
+		r, unread := c.readResult(link)
 		if err := process.Wait(); unread != nil {
 			killChildren(unrelated)
 			r = failed(fmt.Errorf("the supervisor has ended: %w", cmp.Or(err, unread)))
@@ -63,7 +69,7 @@ func (c *Command) Run() Result {
 		ended <- r
 	}()
 	ttl, stop, lost := c.Lease.TTL(), c.Stop, c.Lost
-	o := order{Terminal: isOwnTerminal(c.Stdin)}
+	o := order{Terminal: isOwnTerminal(c.Stdin), Server: c.Ended != nil}
 	for isLost := false; ; {
 		now := systemClock() // first, so that a pause here makes the times earlier
 		leaseEnd := now + time.Until(c.Lease.ValidUntil())
@@ -81,6 +87,15 @@ func (c *Command) Run() Result {
 		case <-lost:
 			isLost, lost = true, nil
 		case <-time.After(ttl / looksPerTTL):
+		}
+	}
+}
+
+func (c *Command) readResult(link io.Reader) (Result, error) {
+	for reports := json.NewDecoder(link); ; c.Ended() {
+		var r report
+		if err := reports.Decode(&r); err != nil || !r.Early {
+			return r.Result, err
 		}
 	}
 }

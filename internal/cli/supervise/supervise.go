@@ -1,4 +1,5 @@
-// Package supervise runs a command, and the processes that it starts, only while a lease lasts.
+// Package supervise runs a command, and the processes that it starts, only while its caller lives
+// and a lease lasts.
 //
 // The caller may be killed or stopped at any time. So on Unix, a second process of this program,
 // the supervisor, is the parent of the command. It knows until when the lease lasts. The command
@@ -32,6 +33,15 @@ type Lease interface {
 	TTL() time.Duration
 }
 
+// Endless is the Lease of a command that needs none.
+type Endless struct{}
+
+// ValidUntil is far enough ahead that a caller which was paused keeps its command.
+func (Endless) ValidUntil() time.Time { return time.Now().AddDate(10, 0, 0) }
+
+// TTL only sets how often the caller looks at the lease.
+func (Endless) TTL() time.Duration { return 24 * time.Hour }
+
 // Command is a command to run.
 type Command struct {
 	Args []string
@@ -46,6 +56,10 @@ type Command struct {
 	Lease Lease
 	Stop  <-chan struct{} // closed to end the command
 	Lost  <-chan struct{} // closed to kill it: another process may have the lock already
+
+	// Ended makes the command a server. Run calls it as soon as the first process has ended, and
+	// stops the processes that are left, instead of waiting for them.
+	Ended func()
 }
 
 // Result says how a command has ended.

@@ -195,6 +195,10 @@ func (s *supervisor) reap() (childless bool) {
 			continue
 		}
 		s.endedAt = systemClock()
+		if s.order.Server {
+			_ = json.NewEncoder(os.Stdin).Encode(report{Early: true}) // the caller may be dead
+			s.stop()
+		}
 		if status.Signaled() {
 			s.result.Code, s.result.Failure = CodeOfSignal, "signal: "+status.Signal().String()
 			s.stop()

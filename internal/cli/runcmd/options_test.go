@@ -1,0 +1,39 @@
+package runcmd
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
+)
+
+func TestMistakesInTheArguments(t *testing.T) {
+	for line, want := range map[string]string{
+		"--env a -- env":                            "",
+		"--service web --addr :80":                  "",
+		"--service web --addr :80 --env w -- env":   "",
+		"--env a env":                               "name the program behind --",
+		"--service web --addr :80 --env a":          "name the program behind --",
+		"-- env":                                    "or a name to --service",
+		"--service web --addr :80 --watch -- env":   "give a prefix to --env",
+		"--service web -- env":                      "give --service and --addr",
+		"--env a --health /ok -- env":               "give --service and --addr",
+		"--service web --addr 80":                   "is no address",
+		"--service web --addr :80 --ttl 0":          "give --ttl from 1",
+		"--service web --addr :80 --health ok":      "is no health check",
+		"--service web --addr :80 --layout consul":  "is no layout",
+		"--service a/web --addr :80 --env a -- env": "would become variables",
+	} {
+		var o options
+		cmd := &cobra.Command{}
+		o.addFlags(cmd.Flags())
+		require.NoError(t, cmd.ParseFlags(strings.Fields(line)))
+		o.program = cmd.Flags().Args()
+		if err := o.check(cmd); want == "" {
+			require.NoError(t, err, line)
+		} else {
+			require.ErrorContains(t, err, want, line)
+		}
+	}
+}

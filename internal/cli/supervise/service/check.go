@@ -1,0 +1,150 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
+)
+
+const (
+	checkPause  = time.Second
+	checkWithin = 2 * time.Second
+	// Until the first good check, the pause doubles from this one. So a start is quick.
+	firstCheckPause = 50 * time.Millisecond
+	// slowStartChecks take about 5 s. Then the user learns why the program is not listed.
+	slowStartChecks = 9
+	mostBodyBytes   = 1 << 20
+)
+
+// Check asks a program once whether it is healthy.
+type Check func(context.Context) error
+
+// repeat gives the result of each check until ctx ends.
+func (check Check) repeat(ctx context.Context) <-chan error {
+	results := make(chan error)
+	go func() {
+		for pause := firstCheckPause; clock.Sleep(ctx, pause) == nil; {
+			one, cancel := context.WithTimeout(ctx, checkWithin)
+			err := check(one)
+			cancel()
+			select {
+			case results <- err:
+			case <-ctx.Done():
+			}
+			pause = min(2*pause, checkPause)
+			if err == nil {
+				pause = checkPause
+			}
+		}
+	}()
+	return results
+}
+
+// ParseCheck returns the check for a value of --health. addr is the HOST:PORT of the instance, and
+// gives the parts that the value leaves out.
+func ParseCheck(health, addr string) (Check, error) {
+	full := health
+	switch {
+	case strings.HasPrefix(health, "/"):
+		full = "http://" + health
+	case !strings.Contains(health, "://"):
+		full = "tcp://" + cmp.Or(health, addr)
+	}
+	refusal := fmt.Errorf("%q is no health check: give a path such as /healthz, or an address that "+
+		"begins with http://, https://, grpc://, grpcs:// or tcp://", health)
+	u, err := url.Parse(full)
+	if err != nil {
+		return nil, refusal
+	}
+	host, port, _ := net.SplitHostPort(addr)
+	switch {
+	case u.Host == "":
+		u.Host = net.JoinHostPort(host, port)
+	case u.Hostname() == "":
+		u.Host = net.JoinHostPort(host, u.Port())
+	}
+	_, badPort := strconv.ParseUint(u.Port(), 10, 16)
+	switch {
+	case (u.Scheme == "http" || u.Scheme == "https") && (badPort == nil || u.Port() == ""):
+		return func(ctx context.Context) error { return checkHTTP(ctx, u) }, nil
+	case badPort != nil:
+		return nil, refusal
+	case u.Scheme == "grpc" || u.Scheme == "grpcs":
+		return func(ctx context.Context) error { return checkGRPC(ctx, u) }, nil
+	case u.Scheme == "tcp" && u.Path == "":
+		return func(ctx context.Context) error { return checkTCP(ctx, u.Host) }, nil
+	}
+	return nil, refusal
+}
+
+// anyCertificate is right for a check, as in Kubernetes: the certificate of a service seldom names
+// the address of one instance, and the answer is only a verdict.
+func anyCertificate() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
+
+func checkTCP(ctx context.Context, addr string) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// checkHTTP uses a new connection, no proxy, and follows no redirect: it asks this program only.
+func checkHTTP(ctx context.Context, u *url.URL) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
+	if err != nil {
+		return err
+	}
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: anyCertificate()}
+	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	c := http.Client{Transport: transport, CheckRedirect: stay}
+	response, err := c.Do(request)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+	// A server that cannot send its body would log an error for each check.
+	_, _ = io.CopyN(io.Discard, response.Body, mostBodyBytes)
+	if response.StatusCode >= http.StatusBadRequest {
+		return fmt.Errorf("%s has answered with the status %d", u.Redacted(), response.StatusCode)
+	}
+	return nil
+}
+
+// checkGRPC uses gRPC's health protocol. The path names the service.
+func checkGRPC(ctx context.Context, u *url.URL) error {
+	security := insecure.NewCredentials()
+	if u.Scheme == "grpcs" {
+		security = credentials.NewTLS(anyCertificate())
+	}
+	conn, err := grpc.NewClient("passthrough:///"+u.Host, grpc.WithTransportCredentials(security),
+		grpc.WithNoProxy())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	response, err := healthpb.NewHealthClient(conn).Check(ctx,
+		&healthpb.HealthCheckRequest{Service: strings.TrimPrefix(u.Path, "/")})
+	if err != nil {
+		return fmt.Errorf("%s: %w", u.Redacted(), err)
+	}
+	if response.Status != healthpb.HealthCheckResponse_SERVING {
+		return fmt.Errorf("%s has answered %v", u.Redacted(), response.Status)
+	}
+	return nil
+}

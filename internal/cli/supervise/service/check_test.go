@@ -1,0 +1,65 @@
+package service
+
+import (
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	grpchealth "google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/testtime"
+)
+
+func TestChecks(t *testing.T) {
+	pages := http.NewServeMux()
+	pages.HandleFunc("/good", func(http.ResponseWriter, *http.Request) {})
+	pages.Handle("/moved", http.RedirectHandler("/missing", http.StatusFound))
+	plain, secure := httptest.NewServer(pages), httptest.NewTLSServer(pages)
+	defer plain.Close()
+	defer secure.Close()
+
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	server, states := grpc.NewServer(), grpchealth.NewServer()
+	states.SetServingStatus("shop.Orders", healthpb.HealthCheckResponse_NOT_SERVING)
+	healthpb.RegisterHealthServer(server, states)
+	go func() { _ = server.Serve(listener) }()
+	defer server.Stop()
+
+	web, rpc, closed := plain.Listener.Addr().String(), listener.Addr().String(), ports.Free(t)
+	for _, c := range [][3]string{
+		{"", web, ""},
+		{"", closed, "dial tcp " + closed},
+		{web, closed, ""},
+		{"/good", web, ""},
+		{"/moved", web, ""},
+		{"/missing", web, "has answered with the status 404"},
+		{"http://" + strings.TrimPrefix(web, "127.0.0.1") + "/good", closed, ""},
+		{secure.URL + "/good", closed, ""},
+		{"grpc://", rpc, ""},
+		{"grpc://" + rpc + "/shop.Orders", closed, "has answered NOT_SERVING"},
+		{"grpcs://", rpc, "handshake"},
+	} {
+		check, err := ParseCheck(c[0], c[1])
+		require.NoError(t, err, c)
+		if err := check(testtime.Context(t)); c[2] == "" {
+			require.NoError(t, err, c)
+		} else {
+			require.ErrorContains(t, err, c[2], c)
+		}
+	}
+}
+
+func TestWhatIsNoCheck(t *testing.T) {
+	for _, health := range []string{"healthz", "a:1/healthz", "ftp://a:1", "grpc://a",
+		"http://a:99999", "curl -f localhost"} {
+		_, err := ParseCheck(health, "a:1")
+		require.ErrorContains(t, err, "is no health check", health)
+	}
+}
