@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"slices"
 	"sort"
 	"strings"
@@ -13,8 +14,8 @@ import (
 )
 
 const (
-	// The sizes of the mostPrefixes largest prefixes are kept for an hour by the minute, and for a
-	// day by ten minutes.
+	// The sizes of the mostPrefixes largest prefixes and keys are kept for an hour by the minute,
+	// and for a day by ten minutes.
 	mostPrefixes = 512
 	maxDepth     = 16 // levels of a key that are looked at
 	byMinute     = 61
@@ -31,6 +32,7 @@ type growth struct {
 // sizes has the sizes of the largest prefixes at one moment.
 type sizes struct {
 	at       time.Time
+	revision int64
 	prefixes []prefixSize // sorted by name
 	floor    int64        // a prefix that is not in the list had at most so many bytes
 }
@@ -40,18 +42,38 @@ type prefixSize struct {
 	bytes int64
 }
 
-// measure finds the largest prefixes of all levels. Evenly spaced bytes hit every prefix that has a
-// noticeable part of the whole.
+// nameOfKey is the name of a single key among the sizes. It is short, and it is that of no prefix.
+func nameOfKey(key string) string {
+	sum := sha256.Sum256([]byte(key))
+	return string(sum[:12]) + "k"
+}
+
+// isMeasured reports whether measure looks at prefixes like this one.
+func isMeasured(prefix string) bool {
+	levels := strings.Count(prefix, string(separator))
+	return prefix == "" || (strings.HasSuffix(prefix, string(separator)) && levels <= maxDepth)
+}
+
+// measure finds the largest prefixes of all levels, and the largest keys. Evenly spaced bytes hit
+// each one that has a noticeable part of the whole.
 func measure(kv mvcc.View, now time.Time) sizes {
 	whole := kv.Bytes(wire.Range{})
-	out := sizes{at: now, floor: whole / samples}
+	out := sizes{at: now, revision: kv.Rev(), floor: whole / samples}
 	found := map[string]int64{"": whole}
+	last := ""
 	for i := range int64(samples) {
 		record := kv.AtByte(wire.Range{}, whole*i/samples+whole/samples/2)
 		if record == "" {
 			break
 		}
 		key := record.Key()
+		if key == last {
+			continue
+		}
+		last = key
+		if bytes := kv.Bytes(wire.One(key)); bytes > out.floor {
+			found[nameOfKey(key)] = bytes
+		}
 		for at, depth := 0, 0; depth < maxDepth; depth++ {
 			n := strings.IndexByte(key[at:], separator)
 			if n < 0 {

@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,6 +72,45 @@ func TestGrowth(t *testing.T) {
 	}
 	require.Len(t, s.growth.minutes, byMinute)
 	require.LessOrEqual(t, len(s.growth.tens), byTenMinutes)
+}
+
+func TestWhatDoesNotChangeDoesNotGrow(t *testing.T) {
+	m := apitest.NewMember(t)
+	put := func(key string, size int) {
+		m.Command(wire.KindPut, &pb.PutRequest{Key: []byte(key), Value: make([]byte, size)})
+	}
+	deep := strings.Repeat("d/", maxDepth+1)
+	for _, key := range []string{"still", "rewritten", "longer", "folder/", "folder/x", deep + "x"} {
+		put(key, 90_000)
+	}
+	put("tiny", 1)
+	s := newServer(m)
+	s.growth.add(measure(m.KV(), time.Now()))
+	put("rewritten", 90_000)
+	put("longer", 90_500)
+	put("folder/", 90_007)
+
+	growth := func(prefix string, limit int32) (map[string]int64, *inspectpb.Child) {
+		page, err := s.Tree(t.Context(), &inspectpb.TreeRequest{Prefix: []byte(prefix),
+			Order: inspectpb.Order_GROWTH, Limit: limit})
+		require.NoError(t, err)
+		grown := map[string]int64{}
+		for _, c := range page.Children {
+			grown[string(c.Name)] = c.Bytes - c.BytesBefore
+		}
+		return grown, page.Rest
+	}
+	all, _ := growth("", 0)
+	require.Equal(t, map[string]int64{"still": 0, "rewritten": 0, "longer": 500, "folder/": 7,
+		"d/": 0, "tiny": 0}, all)
+	inFolder, _ := growth("folder/", 0)
+	require.Equal(t, map[string]int64{"folder/": 7, "folder/x": 0}, inFolder)
+	below, _ := growth(deep[2:], 0)
+	require.Equal(t, map[string]int64{deep: 0}, below)
+
+	put("new", 2000) // its old size is not known exactly, which must not make the others grow
+	_, rest := growth("", 3)
+	require.Equal(t, rest.Bytes, rest.BytesBefore)
 }
 
 // TestUseOfPrefixes: rows have the rates and watchers of their keys, also small rows that are used

@@ -190,6 +190,9 @@ func (s *Server) Tree(ctx context.Context, q *inspectpb.TreeRequest) (*inspectpb
 		page.Children = append(page.Children, rows[i].message(seconds))
 		rest.without(&rows[i])
 	}
+	if rest.grown {
+		rest.before = min(rest.before, rest.bytes)
+	}
 	if !paged && rest.keys > 0 {
 		page.Rest = rest.message(seconds)
 	}
@@ -204,14 +207,21 @@ func pointers(rows []child) []*child {
 	return out
 }
 
-// compare finds out how large the row was. Only the sizes of whole prefixes are known.
+// compare finds out how large the row was. Only the sizes of keys and of whole prefixes are known.
 func (c *child) compare(t *tree, past *sizes) {
-	recorded := c.isKey || c.name == "" || strings.HasSuffix(c.name, string(separator))
-	if !recorded || !t.covers(c.span()) {
+	if (!c.isKey && !isMeasured(c.name)) || !t.covers(c.span()) {
 		c.before, c.grown = c.bytes, true
 		return
 	}
-	bytes, exact := past.of(c.name)
+	name := c.name
+	if c.isKey {
+		if e := t.kv.Get(name); e != "" && e.Meta().ModRevision <= past.revision {
+			c.before = c.bytes
+			return
+		}
+		name = nameOfKey(name)
+	}
+	bytes, exact := past.of(name)
 	c.before, c.grown = bytes, !exact && bytes > 0
 	if !exact {
 		c.before = min(bytes, c.bytes)
@@ -221,7 +231,9 @@ func (c *child) compare(t *tree, past *sizes) {
 // without removes a row from the sum of all rows.
 func (c *child) without(o *child) {
 	c.weight = c.minus(o.weight)
-	c.before = max(0, c.before-o.before)
+	if !o.grown { // or else the row may have been empty, and the rest as large as before
+		c.before = max(0, c.before-o.before)
+	}
 	c.grown = c.grown || o.grown
 	c.use.Reads.Sum = max(0, c.use.Reads.Sum-o.use.Reads.Sum)
 	c.use.Reads.Variance = max(0, c.use.Reads.Variance-o.use.Reads.Variance)
