@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -47,7 +49,7 @@ type second struct {
 // Sample is one operation that was kept.
 type Sample struct {
 	Key    string // the begin of the key, or of the first key of a range
-	User   string
+	User   string // or the host of a caller without a user
 	Weight uint32 // number of operations that it stands for
 }
 
@@ -60,10 +62,8 @@ func (s *Samples) Take(ctx context.Context, g *GRPC, of Rate, count func(*Cost))
 }
 
 func (s *Samples) keep(ctx context.Context, g *GRPC, k *kind, weight uint32, count func(*Cost)) {
-	user := ""
-	if id, err := g.Identify(ctx); err == nil {
-		user = id.User
-	}
+	caller := g.CallerOf(ctx)
+	user := cmp.Or(caller.User, address.Host(caller.Address))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := &s.seconds[s.at]

@@ -2,10 +2,12 @@ package access
 
 import (
 	"math"
+	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -67,6 +69,15 @@ func TestSamples(t *testing.T) {
 	require.Len(t, s.Reads(), SampleSeconds)
 	n, _ = estimate(s.Reads(), "many")
 	require.Zero(t, n)
+}
+
+func TestASampleWithoutAUserHasTheHostOfItsCaller(t *testing.T) {
+	g, s := &GRPC{State: &still{view: &machine.View{Auth: &auth.View{}}}}, &Samples{}
+	from := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 7), Port: 50714}
+	ctx := peer.NewContext(t.Context(), &peer.Peer{Addr: from})
+	s.Take(ctx, g, Writes, func(c *Cost) { c.Write(wire.One("w")) })
+	s.Tick()
+	require.Equal(t, "10.0.0.7", s.Writes()[0][0].User)
 }
 
 // BenchmarkSamples measures what the samples cost a call on a busy member.
