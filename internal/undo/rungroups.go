@@ -54,9 +54,12 @@ func (f *RunFinder) apart(last, r request) bool {
 }
 
 // accepts refuses a request that destroys only what is younger than the run. That is the work of a
-// program, such as a counter or a queue, whose run would never end.
+// program, such as a counter or a queue, whose run would never end. It also refuses a second
+// creation of a key, which would count twice.
 func (g requestGroup) accepts(r request) bool {
-	return r.user == g.requests[g.lead].user && r.oldest < g.requests[0].revision
+	began := g.requests[0].revision
+	again := r.kind == Creation && r.reborn >= began
+	return r.user == g.requests[g.lead].user && r.oldest < began && !again
 }
 
 // resembles reports whether two requests may have one author, as far as their keys tell.

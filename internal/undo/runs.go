@@ -2,6 +2,7 @@ package undo
 
 import (
 	"cmp"
+	"hash/fnv"
 	"math"
 	"slices"
 	"time"
@@ -17,8 +18,9 @@ const (
 	runGap = 100
 
 	maxRequestBytes = 16 << 20 // of the requests of one kind that a finder remembers
-	requestOverhead = 304      // bytes of memory
+	requestOverhead = 312      // bytes of memory
 	maxOpenRuns     = 64       // that a request may join
+	maxEnded        = 1 << 17  // deleted keys that a finder remembers
 	authorSamples   = 200      // requests of a long run that must agree on its user
 )
 
@@ -83,6 +85,7 @@ type request struct {
 	key       string
 	lease     int64 // if all keys have the same one
 	oldest    int64 // the earliest revision of what it has destroyed: a key, or a value
+	reborn    int64 // the latest revision at which a key that it creates was created before
 	newest    int64 // the latest revision of a value that it has destroyed
 	owned     int64 // see Run.Owned
 	changes   int
@@ -128,6 +131,8 @@ type RunFinder struct {
 	forgot   [Creation + 1]bool
 	objects  intent.Tracker
 	skipped  request // the last revision that began with locks or instances
+	// ended has the revisions that have created the deleted keys, by a hash of the key.
+	ended map[uint64]int64
 }
 
 // Add takes the next change. For a lock, an instance, or a write that changes nothing, the result
@@ -165,7 +170,24 @@ func (f *RunFinder) Add(c Change) intent.Verdict {
 		r.keys++
 		r.oldest, r.newest = min(r.oldest, born), max(r.newest, c.Previous.GetModRevision())
 	}
+	f.noteLife(r, c, kind)
 	return v
+}
+
+// noteLife finds the keys that are created for a second time.
+func (f *RunFinder) noteLife(r *request, c Change, kind RunKind) {
+	hash := fnv.New64a()
+	_, _ = hash.Write(c.Kv.Key) // a hash returns no error
+	switch key := hash.Sum64(); {
+	case c.Deleted:
+		if f.ended == nil || len(f.ended) == maxEnded {
+			f.ended = map[uint64]int64{}
+		}
+		f.ended[key] = c.Previous.GetCreateRevision()
+	case kind == Creation:
+		r.reborn = max(r.reborn, f.ended[key])
+		delete(f.ended, key)
+	}
 }
 
 func (f *RunFinder) countOwned(revision int64) {

@@ -71,6 +71,8 @@ func TestRuns(t *testing.T) {
 		{"=a =b =a =b", Overwrite, "12-13; 10-11"},
 		{"=a =a =b =c", Overwrite, "11-13; 10"},
 		{"=x =y =a", Creation, "10-11"},
+		{"=x =y -x -y =x =y", Creation, "14-15; 10-11"},
+		{"-a =x =a", Creation, "11-12"},
 	} {
 		var got []string
 		for _, run := range finderOf(c.script).Runs(c.kind, 10) {
