@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -15,19 +16,30 @@ import (
 	"github.com/cairn-kv/cairn/internal/undo"
 )
 
+// unchanged is the reason for a ticked key that is already as the undo would make it.
+const unchanged undo.Reason = "unchanged"
+
+// outcome counts the ticked keys. Only after an Error are there keys that it does not count.
 type outcome struct {
-	Written   int64       `json:"written"`
-	Unsure    int64       `json:"unsure,omitempty"`    // may be written, too
-	Unchecked bool        `json:"unchecked,omitempty"` // controllers have yet to see the objects
-	Revisions string      `json:"revisions"`           // of the writes, for the undo of this undo
-	Left      undo.Reason `json:"left,omitempty"`      // of one of the keys that were left alone
-	Missing   int         `json:"missing,omitempty"`   // written, and gone again at the check
-	Findings  []string    `json:"findings,omitempty"`
-	Error     string      `json:"error,omitempty"` // what has failed after the first write
+	Written   int64                 `json:"written"`
+	Unsure    int64                 `json:"unsure,omitempty"` // may be written, too
+	Left      map[undo.Reason]int64 `json:"left"`
+	Revisions string                `json:"revisions"` // of the writes, for the undo of this undo
+
+	Unchecked bool     `json:"unchecked,omitempty"` // controllers have yet to see the objects
+	Missing   int      `json:"missing,omitempty"`   // written, and gone again at the check
+	Findings  []string `json:"findings,omitempty"`
+	Error     string   `json:"error,omitempty"` // what has failed after the first write
+}
+
+func (o *outcome) leave(why undo.Reason, keys int64) {
+	if keys > 0 {
+		o.Left[why] += keys
+	}
 }
 
 // apply plans again, for the ticked keys alone: the member keeps nothing of a preview, and the
-// checks for Kubernetes depend on the selection.
+// checks for Kubernetes depend on the selection. An error means that it has written nothing.
 func apply(ctx context.Context, s *session, q *request) (any, error) {
 	if q.Seen == 0 {
 		return nil, status.Error(codes.InvalidArgument, "give seen, the revision of the preview")
@@ -36,26 +48,30 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 	if q.Exact {
 		ticked[string(q.Prefix)] = true
 	}
-	out, choice := &outcome{}, q.choice()
+	out, choice := &outcome{Left: map[undo.Reason]int64{}}, q.choice()
 	choice.Match = func(key string) bool { return ticked[key] }
 	// Choice.SeenAt cannot see a deletion after the preview, because it leaves no key.
 	err := s.historyAt(q.Seen).Changes(ctx, choice.Range, func(c undo.Change) error {
-		if c.Deleted {
+		if c.Deleted && ticked[string(c.Kv.Key)] {
 			delete(ticked, string(c.Kv.Key))
-			out.Left = undo.ChangedLater
+			out.leave(undo.ChangedLater, 1)
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
+	same := maps.Clone(ticked)
 	plan, err := s.plan(ctx, q.At, choice, func(one undo.Step) error {
 		if one.Left == "" && !s.mayWrite(one.Key) {
 			return fmt.Errorf("%w: this user may not write %q", rpctypes.ErrPermissionDenied,
 				one.Key)
 		}
 		out.Unchecked = out.Unchecked || one.Left == "" && objectOf(one) != nil
-		out.Left = cmp.Or(out.Left, one.Left)
+		if one.Left != "" {
+			out.leave(one.Left, 1)
+		}
+		delete(same, one.Key)
 		return nil
 	})
 	if err != nil {
@@ -77,14 +93,10 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 	if err != nil { // without the advice for the command line
 		out.Error = statusOf(cmp.Or(errors.Unwrap(err), err)).Message()
 	}
-	switch {
-	case done.Denied > 0:
-		out.Left = denied
-	case done.Expired > 0:
-		out.Left = undo.LeaseEnded
-	case done.Conflicts > 0:
-		out.Left = undo.ChangedLater
-	}
+	out.leave(unchanged, int64(len(same)))
+	out.leave(denied, done.Denied)
+	out.leave(undo.LeaseEnded, done.Expired)
+	out.leave(undo.ChangedLater, done.Conflicts)
 	out.Written, out.Unsure, out.Revisions = done.Written, done.Unsure, done.Revisions.String()
 	out.Findings = findingsOf(plan)
 	return out, nil

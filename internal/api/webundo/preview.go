@@ -45,6 +45,7 @@ type value struct {
 	Bytes    []byte `json:"bytes"` // may be only its beginning
 	Size     int    `json:"size"`
 	Revision int64  `json:"revision"`
+	Created  int64  `json:"created"` // an undo in several requests sends older keys first
 }
 
 func makePreview(ctx context.Context, s *session, q *request) (any, error) {
@@ -100,5 +101,6 @@ func (p *preview) valueOf(kv *client.KeyValue, excerpt int) *value {
 		n = min(n, excerpt, max(0, maxValueBytes-p.valueBytes))
 	}
 	p.valueBytes += n
-	return &value{append([]byte{}, kv.Value[:n]...), len(kv.Value), kv.ModRevision}
+	return &value{append([]byte{}, kv.Value[:n]...), len(kv.Value), kv.ModRevision,
+		kv.CreateRevision}
 }

@@ -43,6 +43,7 @@ type undoResponse struct {
 	}
 	Revision int64
 	Written  int
+	Left     map[string]int
 }
 
 func openUndoPage(t *testing.T, flags ...string) *undoPage {
@@ -122,12 +123,17 @@ func TestConsoleUndoWritesOnlyWhatWasTickedAndSeen(t *testing.T) {
 
 	p.commit(client.OpPut("b", "later"), client.OpDelete("c"))
 	q["keys"] = tickedKeys("a b c e " + lock)
-	require.Equal(t, 2, p.ask(http.StatusOK, "apply", "", q).Written)
+	done := p.ask(http.StatusOK, "apply", "", q)
+	require.Equal(t, 2, done.Written)
+	require.Equal(t, map[string]int{"changed-later": 2, "lock": 1}, done.Left)
 	p.requireKeys("a=good", "b=later", "d=bad", lock+"=")
 
 	q["named"] = tickedKeys(lock)
 	p.ask(http.StatusOK, "apply", "", q)
 	p.requireKeys("a=good", "b=later", "d=bad")
+
+	q["keys"], q["named"] = tickedKeys("a"), nil
+	require.Equal(t, map[string]int{"unchanged": 1}, p.ask(http.StatusOK, "apply", "", q).Left)
 }
 
 func TestConsoleUndoHasThePermissionsOfItsCaller(t *testing.T) {
