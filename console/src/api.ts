@@ -9,6 +9,7 @@ export class CallError extends Error {
   constructor(
     message: string,
     readonly code: number, // of gRPC
+    readonly fromMember = false, // not from a proxy, and not for a missing answer
   ) {
     super(message);
   }
@@ -91,7 +92,7 @@ async function failure(r: Response): Promise<CallError> {
   let error = new CallError(text.trim() || r.statusText, r.status === 404 ? 12 : r.status >= 502 ? 14 : 2);
   try {
     const body = JSON.parse(text);
-    error = new CallError(body.message ?? text, body.code ?? error.code);
+    error = new CallError(body.message ?? text, body.code ?? error.code, typeof body.code === "number");
   } catch {
     // Not JSON: a proxy answered, or a page of the member.
   }
@@ -180,11 +181,11 @@ export async function v2<T>(path: string, init: RequestInit = {}, signal?: Abort
   }
 }
 
-/** memberHealth needs no user. It is undefined if the member does not answer. */
-export const memberHealth = (): Promise<{ health: string; reason?: string } | undefined> =>
-  request("health", { signal: limited() })
-    .then((r) => r.json())
-    .catch(() => undefined);
+/** lacksLeader needs no user. */
+export async function lacksLeader(signal: AbortSignal): Promise<boolean> {
+  const r = await request("health?exclude=NOSPACE&exclude=CORRUPT", { signal: limited(signal) });
+  return (await bodyOf<{ reason?: string }>(r)).reason === "RAFT NO LEADER";
+}
 
 export const signIn = (name: string, password: string) =>
   beginSession(() => call("v3/auth/authenticate", { name, password }));

@@ -1,7 +1,8 @@
 // What every page knows of the cluster, and whether the user may change it.
 import { computed, effect, signal } from "@preact/signals";
 import { type CallError, inspect, needsLogin, setToken, token } from "./api.ts";
-import type { Rights } from "./rights.ts";
+import { type Bytes, range, toBase64 } from "./bytes.ts";
+import { type Rights, covers, overlaps } from "./rights.ts";
 import type { AccessAnswer, ClusterReport } from "./types.ts";
 
 /** settings are in the page itself: they are known before anybody signs in. */
@@ -22,6 +23,11 @@ export const here = computed(() => report.value?.members?.find((m) => m.id === r
 export const clusterName = computed(() => report.value?.name || settings.name || "cairn");
 export const clusterColor = computed(() => report.value?.color || settings.color || "stone");
 
+const has = (right: (r: Rights) => boolean) => !!rights.value && (rights.value.root || right(rights.value));
+export const mayWrite = (key: Bytes) => has((r) => covers(r.writable, { key: toBase64(key) }));
+export const mayWriteBelow = (prefix: Bytes) => has((r) => overlaps(r.writable, range(prefix)));
+export const mayReadAll = (prefix: Bytes) => has((r) => covers(r.readable, range(prefix)));
+
 const every = 2000;
 const retry = () => 500 + Math.random() * 1500;
 let timer = 0;
@@ -34,8 +40,8 @@ export async function refreshCluster(): Promise<void> {
     trouble.value = undefined;
     if (!report.value.auth_enabled && token.value) setToken(""); // users were switched off
     const root = report.value.root ?? false;
-    const { readable = [] } = root ? {} : await inspect<AccessAnswer>("access");
-    rights.value = { root, readable };
+    const { readable = [], writable = [] } = root ? {} : await inspect<AccessAnswer>("access");
+    rights.value = { root, readable, writable };
   } catch (e) {
     trouble.value = e as CallError;
   }

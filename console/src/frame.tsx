@@ -26,6 +26,7 @@ import {
   setEditing,
   trouble,
 } from "./cluster.ts";
+import { Jobs } from "./jobs/job.tsx";
 import { Login } from "./login.tsx";
 import { Access } from "./pages/access.tsx";
 import { Audit } from "./pages/audit.tsx";
@@ -38,6 +39,7 @@ import { Prefixes } from "./pages/prefixes.tsx";
 import { Services } from "./pages/services.tsx";
 import { Notes, Questions } from "./parts/dialog.tsx";
 import { Mark } from "./parts/mark.tsx";
+import { NoQuorum } from "./parts/quorum.tsx";
 import { Choice, Menu } from "./parts/small.tsx";
 import { dark, lang, letters, theme } from "./prefs.ts";
 import { address, route } from "./route.ts";
@@ -114,6 +116,7 @@ export function Frame() {
       {searching.value && <Search />}
       {helping.value && <ShortcutHelp />}
       <DraftGuard />
+      <Jobs />
       <Questions />
       {needsLogin.value && <Login />}
       <Notes />
@@ -253,9 +256,5 @@ function Warnings() {
       </div>
     );
   }
-  return leaderless.value ? (
-    <div class="warning" role="alert">
-      {t.noLeader}
-    </div>
-  ) : null;
+  return leaderless.value ? <NoQuorum /> : null;
 }

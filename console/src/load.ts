@@ -7,26 +7,37 @@ export interface Loaded<T> {
   data?: T;
   error?: CallError; // of the last request; data may still be there, unless the member refuses it
   at: number; // when data arrived, in milliseconds
-  refresh: () => void;
+  /** refresh returns whether new data has come. */
+  refresh: () => Promise<boolean>;
 }
+
+const retryAfter = 3000; // milliseconds, while the member or the quorum is gone
 
 /** useLoad calls load when one of deps changes, and then every so many milliseconds, if every is set. */
 export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, deps: unknown[], every = 0): Loaded<T> {
   const [state, setState] = useState<Omit<Loaded<T>, "refresh">>({ at: 0 });
-  const again = useRef(() => {});
+  const again = useRef(async () => false);
+  const latest = useRef(load);
+  latest.current = load;
   useEffect(() => {
     const stop = new AbortController();
     let timer = 0;
+    let asked = 0;
     const run = async () => {
       clearTimeout(timer);
+      const own = ++asked;
+      const isNewest = () => own === asked && !stop.signal.aborted;
+      let error: CallError | undefined;
       try {
-        const data = await load(stop.signal);
-        if (!stop.signal.aborted) setState({ data, at: Date.now() });
+        const data = await latest.current(stop.signal);
+        if (isNewest()) setState({ data, at: Date.now() });
       } catch (e) {
-        const error = e as CallError;
-        if (!stop.signal.aborted) setState((old) => (error.denied ? { error, at: 0 } : { ...old, error }));
+        error = e as CallError;
+        if (isNewest()) setState((old) => (error?.denied ? { error, at: 0 } : { ...old, error }));
       }
-      if (every > 0 && !stop.signal.aborted && !document.hidden) timer = window.setTimeout(run, every);
+      const pause = every || (error?.unreachable ? retryAfter : 0);
+      if (pause > 0 && isNewest() && !document.hidden) timer = window.setTimeout(run, pause);
+      return !error;
     };
     const seen = () => {
       if (!document.hidden && every > 0) run();

@@ -1,24 +1,23 @@
 // The form in which a user signs in.
-import { CallError, memberHealth, signIn, signInWithCertificate } from "./api.ts";
+import { signIn, signInWithCertificate } from "./api.ts";
 import { clusterColor, clusterName, refreshCluster, settings } from "./cluster.ts";
 import { useModal } from "./parts/dialog.tsx";
 import { Field, Form, Submit, useForm } from "./parts/form.tsx";
+import { NoQuorumAtSignIn } from "./parts/quorum.tsx";
+import { explain } from "./parts/small.tsx";
 import { t } from "./texts/texts.ts";
 
-async function reasonOf(error: Error): Promise<string> {
+function reasonOf(error: Error): string {
   if (/names no user/.test(error.message)) return t.wrongCertificate;
   if (/authentication failed/.test(error.message)) return t.wrongPassword;
-  if (!(error instanceof CallError && error.unanswered)) return error.message;
-  const health = await memberHealth();
-  if (!health) return t.unreachable;
-  return health.health === "true" ? `${error.message}. ${t.tryAgain}` : t.signInNeedsQuorum(location.origin);
+  return explain(error);
 }
 
 async function attempt(login: () => Promise<void>): Promise<void> {
   try {
     await login();
   } catch (e) {
-    throw new Error(await reasonOf(e as Error));
+    throw new Error(reasonOf(e as Error));
   }
   await refreshCluster();
 }
@@ -41,6 +40,7 @@ export function Login() {
         <h1>
           <span class={`cluster ${clusterColor.value}`}>{clusterName.value}</span>
         </h1>
+        <NoQuorumAtSignIn />
         <Field of={form} name="name" label={t.user} autocomplete="username" required autofocus />
         <Field of={form} name="password" label={t.password} type="password" autocomplete="current-password" required />
       </Form>

@@ -54,6 +54,8 @@ export async function eachChange(query: Query, take: (c: Change) => void, signal
   return missing;
 }
 
+const authorsAtOnce = 100; // the most that a member gives
+
 /** withCompacted fills a page of the history of a key up with versions from the local history. */
 export async function withCompacted(key: Bytes, page: HistoryPage, limit: number, signal: AbortSignal) {
   if (page.more || num(page.compacted) === 0) return page;
@@ -70,8 +72,11 @@ export async function withCompacted(key: Bytes, page: HistoryPage, limit: number
   };
   const missing = await eachChange({ key: toBase64(key), to }, take, signal);
   if (older.length > 0) {
-    const of = older.map(({ revision, deleted }) => ({ revision, deleted }));
-    const authors = (await inspect<HistoryPage>("history", { key: toBase64(key), of }, signal)).versions ?? [];
+    const authors: Version[] = [];
+    for (let i = 0; i < older.length; i += authorsAtOnce) {
+      const of = older.slice(i, i + authorsAtOnce).map(({ revision, deleted }) => ({ revision, deleted }));
+      authors.push(...((await inspect<HistoryPage>("history", { key: toBase64(key), of }, signal)).versions ?? []));
+    }
     older = older.map((v) => {
       const { time = v.time, user, address, reason } = authors.find((a) => a.revision === v.revision) ?? v;
       return { ...v, time, user, address, reason };

@@ -26,6 +26,7 @@ const order = [
   "do",
   "class",
   "from",
+  "to",
 ];
 
 export function parseRoute(hash: string): Route {

@@ -3,11 +3,11 @@ import { signal } from "@preact/signals";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { inspect, num, stream } from "./api.ts";
 import { available, pages } from "./pages.ts";
-import { type Bytes, fromBase64, range, reveal, show, typed } from "./bytes.ts";
+import { type Bytes, fromBase64, range, reveal, show, toText, typed } from "./bytes.ts";
 import { report } from "./cluster.ts";
 import { count } from "./format.ts";
 import { Dialog } from "./parts/dialog.tsx";
-import { folder } from "./parts/small.tsx";
+import { explain, folder } from "./parts/small.tsx";
 import { address, route } from "./route.ts";
 import { t } from "./texts/texts.ts";
 import type { KeysPage, SearchBatch } from "./types.ts";
@@ -60,6 +60,7 @@ export function Search() {
   const [deep, setDeep] = useState<Deep | undefined>();
   const [active, setActive] = useState(0);
   const stop = useRef<AbortController | undefined>(undefined);
+  const list = useRef<HTMLUListElement>(null);
   const close = () => (searching.value = false);
   const below = route.value.page === "keys" ? (route.value.params.p ?? "") : "";
 
@@ -91,7 +92,9 @@ export function Search() {
     let hits: Hit[] = [];
     setActive(0);
     setDeep({ prefix, hits, progress: "", done: false });
-    const body = { ...range(prefix), text, values: true, limit: 100 };
+    const wanted = toText(typed(text));
+    if (wanted === undefined) return setDeep({ prefix, hits, progress: t.searchNeedsText, done: true });
+    const body = { ...range(prefix), text: wanted, values: true, limit: 100 };
     try {
       await stream<SearchBatch>("search", body, ended.signal, (batch) => {
         hits = [
@@ -110,15 +113,16 @@ export function Search() {
       setDeep((d) => d && { ...d, done: true });
     } catch (e) {
       if (stop.current !== ended) return; // the text or the prefix has changed
-      setDeep({ prefix, hits, progress: ended.signal.aborted ? t.stopped : (e as Error).message, done: true });
+      setDeep({ prefix, hits, progress: ended.signal.aborted ? t.stopped : explain(e), done: true });
     }
   };
 
   // Until the member responds, the keys are those of an earlier text. Enter must not open one that no longer matches.
   const keyHits = keys.filter((k) => k.startsWith(typed(text))).map((k) => keyHit(k));
   const hits = deep ? deep.hits : text ? [...keyHits, ...instant(text)] : instant("");
+  useLayoutEffect(() => void list.current?.children[active]?.scrollIntoView({ block: "nearest" }), [active]);
   const key = (e: KeyboardEvent) => {
-    if (e.key === "ArrowDown") setActive(Math.min(hits.length - 1, active + 1));
+    if (e.key === "ArrowDown") setActive(Math.max(0, Math.min(hits.length - 1, active + 1)));
     else if (e.key === "ArrowUp") setActive(Math.max(0, active - 1));
     else if (e.key === "Tab" && !e.shiftKey && text && !deep) searchDeep(below);
     else if (e.key === "Enter" && hits[active]) {
@@ -141,7 +145,7 @@ export function Search() {
         onInput={(e) => setText(e.currentTarget.value)}
         onKeyDown={key}
       />
-      <ul class="hits">
+      <ul class="hits" ref={list}>
         {hits.map((h, i) => (
           <li key={`${h.to} ${i}`}>
             <a href={h.to} class={i === active ? "active" : ""} onClick={close}>

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { load } from "./load.mjs";
 
-const { narrowed } = await load("rights.ts");
+const { covers, narrowed, overlaps } = await load("rights.ts");
 
 const root = { root: true, readable: [] };
 const reader = (...ranges) => ({
@@ -25,5 +25,22 @@ test("rights are narrowed only if something that was readable is refused", () =>
     [reader(["a"]), reader(), true],
   ]) {
     assert.equal(narrowed(before, now), want, JSON.stringify([before, now]));
+  }
+});
+
+test("a permission covers a key or a prefix, or only a part of it", () => {
+  const { readable } = reader(["app/", "app0"], ["one"], ["z", "\0"]);
+  for (const [key, end, want] of [
+    ["app/x", "", [true, true]],
+    ["app/", "app0", [true, true]],
+    ["a", "b", [false, true]],
+    ["one", "", [true, true]],
+    ["one", "onf", [false, true]],
+    ["one/x", "", [false, false]],
+    ["\xff", "\0", [true, true]],
+    ["\0", "\0", [false, true]],
+  ]) {
+    const wanted = { key: btoa(key), range_end: btoa(end) };
+    assert.deepEqual([covers(readable, wanted), overlaps(readable, wanted)], want, key);
   }
 });

@@ -1,15 +1,18 @@
 // Audit: who did what, the newest first. The members read their audit logs.
 import { useState } from "preact/hooks";
 import { inspect } from "../api.ts";
-import { asName, fromBase64, fromText, range, reveal, show, typed } from "../bytes.ts";
+import { asName, fromBase64, fromText, range, reveal, toBase64 } from "../bytes.ts";
+import { report } from "../cluster.ts";
 import { clock, count } from "../format.ts";
 import { useLoad } from "../load.ts";
+import { Filter } from "../parts/form.tsx";
 import { Scroll } from "../parts/scroll.tsx";
 import { Choice, Empty, KeyName, Load } from "../parts/small.tsx";
-import { change, route } from "../route.ts";
+import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { AuditPage } from "../types.ts";
 import { Below } from "./live.tsx";
+import { rangeName } from "./ranges.ts";
 
 /** Line is a line of the audit log, as docs/guide/audit.md describes it. */
 interface Line {
@@ -19,7 +22,14 @@ interface Line {
   user?: string;
   login?: string;
   from?: string;
-  keys?: { op: string; key?: string; key_base64?: string; range_end?: string; range_end_base64?: string }[];
+  keys?: Operation[];
+  keys_left_out?: number;
+  succeeded?: boolean;
+  of_user?: string;
+  of_role?: string;
+  permission?: keyof typeof t.permissions;
+  members?: string[];
+  leases?: string[];
   revision?: number;
   code?: string;
   error?: string;
@@ -27,21 +37,40 @@ interface Line {
   took_us?: number;
 }
 
+interface Operation {
+  op: string;
+  branch?: string;
+  key?: string;
+  key_base64?: string;
+  range_end?: string;
+  range_end_base64?: string;
+}
+
+const mostLines = 500; // of one answer
+
+/** secondBefore returns where the next older lines begin. A request names whole seconds, so some lines come again. */
+function secondBefore(lines: string[], until: number): number {
+  const oldest: Line = JSON.parse(lines[lines.length - 1]);
+  return Math.min(Math.floor(Date.parse(oldest.ts) / 1000) + 1, until > 0 ? until - 1 : Infinity);
+}
+
 export function Audit() {
-  const { p = "", user = "", class: kind = "", from = "" } = route.value.params;
+  const { p = "", user = "", class: kind = "", from = "", to = "" } = route.value.params;
   const [limit, setLimit] = useState(100);
   const since = Math.floor(Date.parse(from) / 1000) || 0;
-  const body = { ...(p && range(p)), user: asName(user), class: kind, from: String(since), limit };
-  const found = useLoad((signal) => inspect<AuditPage>("audit", body, signal), [p, user, kind, since, limit]);
+  const until = Number(to) || 0;
+  const body = { ...(p && range(p)), user: asName(user), class: kind, from: String(since), to: String(until), limit };
+  const found = useLoad((signal) => inspect<AuditPage>("audit", body, signal), [p, user, kind, since, until, limit]);
   return (
     <>
       <header class="bar">
         <Below />
-        <input
-          aria-label={t.user}
+        <Filter
+          name="audit-user"
+          label={t.user}
           placeholder={t.anyUser}
-          value={show(user)}
-          onChange={(e) => change({ user: typed(e.currentTarget.value) || undefined }, true)}
+          value={user}
+          onChange={(user) => change({ user: user || undefined }, true)}
         />
         <Choice
           label={t.kind}
@@ -58,7 +87,7 @@ export function Audit() {
           {t.fromTime}
           <input
             type="datetime-local"
-            value={from}
+            defaultValue={from}
             onChange={(e) => change({ from: e.currentTarget.value || undefined }, true)}
           />
         </label>
@@ -66,6 +95,12 @@ export function Audit() {
           {t.refresh}
         </button>
       </header>
+      {until > 0 && (
+        <p class="summary">
+          {t.linesUntil(clock(until * 1000))}
+          <a href={address("audit", { ...route.value.params, to: undefined })}>{t.showNewest}</a>
+        </p>
+      )}
       <Load from={found}>
         {({ lines = [], without = [], missing = [], more }) => (
           <>
@@ -81,7 +116,7 @@ export function Audit() {
                       <th>{t.time}</th>
                       <th>{t.user}</th>
                       <th>{t.what}</th>
-                      <th>{t.keys}</th>
+                      <th>{t.subject}</th>
                       <th class="n">{t.revision}</th>
                       <th>{t.address}</th>
                       <th class="n">{t.took}</th>
@@ -95,8 +130,14 @@ export function Audit() {
                 </table>
               </Scroll>
             )}
-            {more && limit < 500 && (
-              <button type="button" onClick={() => setLimit(500)}>
+            {more && lines.length === 0 && <p class="quiet">{t.auditEndedEarly}</p>}
+            {more && lines.length > 0 && (
+              <button
+                type="button"
+                onClick={() =>
+                  limit < mostLines ? setLimit(mostLines) : change({ to: String(secondBefore(lines, until)) })
+                }
+              >
                 {t.older}
               </button>
             )}
@@ -108,7 +149,6 @@ export function Audit() {
 }
 
 function OneLine({ line }: { line: Line }) {
-  const keys = line.keys ?? [];
   return (
     <tr>
       <td>
@@ -120,22 +160,55 @@ function OneLine({ line }: { line: Line }) {
         {line.error && <span class="bad"> ! {reveal(line.error)}</span>}
         {line.reason && <q>{reveal(line.reason)}</q>}
       </td>
-      <td>
-        {keys.slice(0, 3).map((k, i) => {
-          const name = k.key_base64 ? fromBase64(k.key_base64) : fromText(k.key ?? "");
-          const isRange = k.range_end ?? k.range_end_base64;
-          return (
-            <span key={`${i} ${name}`}>
-              <span class="quiet">{k.op}</span> <KeyName name={name} plain={!!isRange} />
-              {isRange && "…"}{" "}
-            </span>
-          );
-        })}
-        {keys.length > 3 && <span class="quiet">{t.others(keys.length - 3)}</span>}
+      <td class="subjects">
+        <Subjects of={line} />
       </td>
       <td class="n">{line.revision ? count(line.revision) : ""}</td>
       <td class="mono">{line.from}</td>
       <td class="n">{line.took_us === undefined ? "" : `${(line.took_us / 1000).toFixed(1)} ms`}</td>
     </tr>
   );
+}
+
+const shownKeys = 3;
+
+/** Subjects names what a call has read or changed. Of a transaction, that is the branch which has run. */
+function Subjects({ of: line }: { of: Line }) {
+  const branch = line.succeeded ? "success" : "failure";
+  const all = line.keys ?? [];
+  const ran = all.filter((k) => k.op !== "compare" && (line.succeeded === undefined || k.branch === branch));
+  const keys = ran.length > 0 ? ran : all.filter((k) => k.op === "compare");
+  const unlisted = Math.max(0, keys.length - shownKeys);
+  const named = (what: string, name?: string) =>
+    name && (
+      <span key={`${what} ${name}`}>
+        <span class="quiet">{what}</span> <span class="key">{reveal(name)}</span>{" "}
+      </span>
+    );
+  const member = (id: string) => {
+    const name = report.peek()?.members?.find((m) => m.id === id)?.name;
+    return name ? `${name} (${id})` : id;
+  };
+  return (
+    <>
+      {named(t.user, line.of_user)}
+      {named(t.role, line.of_role)}
+      {named(t.doWhat, line.permission && (t.permissions[line.permission] ?? line.permission))}
+      {line.members?.filter((id) => id !== "0").map((id) => named(t.member, member(id)))}
+      {line.leases?.map((id) => named(t.lease, id.padStart(16, "0")))}
+      {keys.slice(0, shownKeys).map((k, i) => (
+        <span key={i}>
+          <span class="quiet">{k.op}</span> <Keys of={k} />{" "}
+        </span>
+      ))}
+      {unlisted > 0 && <span class="quiet">{t.others(unlisted)} </span>}
+      {line.keys_left_out && <span class="quiet">{t.notAllLogged}</span>}
+    </>
+  );
+}
+
+function Keys({ of: k }: { of: Operation }) {
+  const key = k.key_base64 ?? toBase64(fromText(k.key ?? ""));
+  const range_end = k.range_end_base64 ?? toBase64(fromText(k.range_end ?? ""));
+  return range_end ? <span class="key">{rangeName({ key, range_end })}</span> : <KeyName name={fromBase64(key)} />;
 }

@@ -58,15 +58,18 @@ export const GroupTable = ({ from, label, none, head, rows }: TableProps) => (
   </>
 );
 
-const prefixOf = (group: Group): Bytes => `${fromBase64(group.name)}/`;
+export const prefixOf = (group: Group): Bytes => `${fromBase64(group.name)}/`;
 const isOpened = (group: Group) => route.value.params.p === prefixOf(group);
 
 export const shownOf = (group: Group): Participant[] =>
   (group.participants ?? []).slice(0, isOpened(group) ? undefined : rowsOfGroup);
 
+/** A line may end between the parts of a name. */
 export const GroupName = ({ of }: { of: Group }) => (
-  <a class="key" href={address("keys", { p: prefixOf(of) })}>
-    {show(fromBase64(of.name) || "/")}
+  <a class="key parts" href={address("keys", { p: prefixOf(of) })}>
+    {show(fromBase64(of.name) || "/")
+      .split(/(?<=[/.])/)
+      .map((part, i) => [part, <wbr key={i} />])}
   </a>
 );
 

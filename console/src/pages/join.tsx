@@ -5,9 +5,10 @@ import { asName, fromText, shellQuote } from "../bytes.ts";
 import { here, refreshCluster, settings } from "../cluster.ts";
 import { Field, FormDialog, useForm } from "../parts/form.tsx";
 import { Command } from "../parts/small.tsx";
-import { change, route } from "../route.ts";
+import { change } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport, Member } from "../types.ts";
+import { joining } from "./joining.ts";
 import { adding, mayChange, nameOf, onceWell, remove } from "./members.ts";
 
 const host = /(?<=:\/\/).*(?=:\d+$)/;
@@ -105,7 +106,7 @@ function ClusterAdd({ name, url }: { name: string; url: string }) {
 const Done = () => <span class="quiet">✓ {t.done}</span>;
 
 export function Joining({ r }: { r: ClusterReport }) {
-  const { params } = route.value;
+  const params = joining();
   const members = r.members ?? [];
   const fresh = members.find((m) => m.id === params.id);
   if (!fresh) return null;

@@ -44,13 +44,15 @@ export class KeyPages {
   }
 
   /** refresh asks again for what is on the screen. The old rows stay until the new ones are here. */
-  async refresh(): Promise<void> {
-    if (this.busy || !this.wanted) return;
+  async refresh(): Promise<boolean> {
+    if (this.busy || !this.wanted) return false;
     this.error = undefined;
     const shown = Math.floor(this.wanted[0] / pageRows);
     for (const page of this.pages.keys()) if (page < shown || page > shown + 1) this.pages.delete(page);
     await this.fetch(shown);
-    if (this.pages.has(shown + 1)) await this.fetch(shown + 1);
+    if (this.pages.has(shown + 1) && !this.error) await this.fetch(shown + 1);
+    await this.load(); // the list may have grown, or moved meanwhile
+    return !this.error;
   }
 
   private missing(): number | undefined {
@@ -102,6 +104,7 @@ interface Level {
 }
 
 const levelRows = 200;
+const mostRows = 500; // of one answer
 const fewRows = 20;
 const mostDescents = 16; // levels that open by themselves, one below the other
 
@@ -115,6 +118,7 @@ export class Tree {
   private levels = new Map<Bytes, Level>();
   private opened = new Set<Bytes>();
   private busy = new Set<Bytes>();
+  private waiting = new Set<Bytes>(); // levels whose end was shown while they were busy
   private stop = new AbortController();
 
   constructor(
@@ -144,14 +148,35 @@ export class Tree {
   }
 
   more(of: Bytes): void {
-    this.load(of, this.levels.get(of)?.next);
+    if (this.busy.has(of)) this.waiting.add(of);
+    else this.load(of, this.levels.get(of)?.next);
   }
 
-  /** refresh asks again for all open levels, as far as they are loaded. */
-  async refresh(): Promise<void> {
-    for (const name of [...this.levels.keys()]) {
-      if (name !== this.prefix && !this.opened.has(name)) this.levels.delete(name);
-      else if ((this.levels.get(name)?.children.length ?? 0) <= 500) await this.load(name);
+  /** refresh asks again for all open levels, as far as they are loaded. It returns whether it has got them all. */
+  async refresh(): Promise<boolean> {
+    let current = this.busy.size === 0;
+    for (const name of new Set([this.prefix, ...this.levels.keys()])) {
+      if (name !== this.prefix && !this.opened.has(name)) {
+        this.levels.delete(name);
+        continue;
+      }
+      current &&= !this.busy.has(name);
+      await this.load(name);
+      current &&= !this.error;
+    }
+    return current;
+  }
+
+  /** children returns at least so many children of a prefix, if there are as many. */
+  private async children(prefix: Bytes, from: string | undefined, wanted: number): Promise<TreePage> {
+    const children: Child[] = [];
+    for (;;) {
+      const limit = Math.min(mostRows, wanted - children.length);
+      const body = { prefix: toBase64(prefix), separator: toBase64(this.separator), from, limit };
+      const page = await inspect<TreePage>("tree", body, this.stop.signal);
+      children.push(...(page.children ?? []));
+      if (!page.next || children.length >= wanted) return { ...page, children };
+      from = page.next;
     }
   }
 
@@ -159,10 +184,8 @@ export class Tree {
     if (this.busy.has(prefix)) return;
     this.busy.add(prefix);
     const old = this.levels.get(prefix);
-    const limit = from ? levelRows : Math.max(levelRows, Math.min(500, old?.children.length ?? 0));
     try {
-      const body = { prefix: toBase64(prefix), separator: toBase64(this.separator), from, limit };
-      const a = await inspect<TreePage>("tree", body, this.stop.signal);
+      const a = await this.children(prefix, from, Math.max(levelRows, from ? 0 : (old?.children.length ?? 0)));
       const children = a.children ?? [];
       this.levels.set(prefix, { children: from ? [...(old?.children ?? []), ...children] : children, next: a.next });
       if (prefix === this.prefix) this.total = a.total;
@@ -173,7 +196,9 @@ export class Tree {
       this.error = e as CallError;
     }
     this.busy.delete(prefix);
-    if (!this.stop.signal.aborted) this.flatten();
+    if (this.stop.signal.aborted) return;
+    this.flatten();
+    if (this.waiting.delete(prefix) && !from && this.levels.get(prefix)?.next) this.more(prefix);
   }
 
   /**

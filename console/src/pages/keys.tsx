@@ -2,9 +2,11 @@
 import { FileText, Folder, FolderOpen } from "lucide-preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { num } from "../api.ts";
-import { type Bytes, show, typed } from "../bytes.ts";
-import { editing, report, settings } from "../cluster.ts";
+import { type Bytes, show } from "../bytes.ts";
+import { editing, mayWriteBelow, settings } from "../cluster.ts";
+import { useFollow } from "../follow.ts";
 import { count, size } from "../format.ts";
+import { Filter } from "../parts/form.tsx";
 import { List, rowHeight } from "../parts/list.tsx";
 import { Choice, Empty, Failure, Menu, Share } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
@@ -15,8 +17,6 @@ import { NewKey } from "./newkey.tsx";
 import { SubtreeJob, subtreeActions } from "./subtree.tsx";
 import { V2Keys } from "./v2.tsx";
 import { Versions } from "./versions.tsx";
-
-const refreshEvery = 3000;
 
 export function Keys() {
   const { p: prefix = "", k: key, view = "tree", sep = "/", v } = route.value.params;
@@ -44,7 +44,7 @@ export function Keys() {
             data-key="t"
             onClick={() => change({ view: view === "tree" ? "list" : undefined })}
           />
-          {editing.value && (
+          {editing.value && mayWriteBelow("") && (
             <button type="button" data-key="n" onClick={() => setMaking(true)}>
               {t.newKey}
             </button>
@@ -63,39 +63,40 @@ export function Keys() {
   );
 }
 
-function Prefix({ value }: { value: Bytes }) {
-  const [text, setText] = useState(show(value));
-  useEffect(() => setText((old) => (typed(old) === value ? old : show(value))), [value]);
-  useEffect(() => {
-    if (typed(text) === value) return;
-    const timer = setTimeout(() => change({ p: typed(text), k: undefined, tab: undefined }, true), 250);
-    return () => clearTimeout(timer);
-  }, [text]);
+const Prefix = ({ value }: { value: Bytes }) => (
+  <Filter
+    name="key-prefix"
+    class="grow mono"
+    data-key="/"
+    type="search"
+    label={t.below}
+    placeholder={t.below}
+    value={value}
+    onChange={(p) => change({ p, k: undefined, tab: undefined }, true)}
+  />
+);
+
+/** An empty field means the usual separator, but is not filled with it while the user types another one. */
+function Separator({ value }: { value: Bytes }) {
+  const [emptied, setEmptied] = useState(false);
+  const set = (sep: Bytes) => {
+    setEmptied(sep === "");
+    change({ sep: sep === "/" ? undefined : sep });
+  };
   return (
-    <input
-      class="grow mono"
-      data-key="/"
-      type="search"
-      aria-label={t.below}
-      placeholder={t.below}
-      value={text}
-      spellcheck={false}
-      onInput={(e) => setText(e.currentTarget.value)}
-    />
+    <label class="beside">
+      {t.separator}
+      <Filter
+        name="separator"
+        class="short mono"
+        label={t.separator}
+        placeholder="/"
+        value={emptied && value === "/" ? "" : value}
+        onChange={set}
+      />
+    </label>
   );
 }
-
-const Separator = ({ value }: { value: Bytes }) => (
-  <label class="beside">
-    {t.separator}
-    <input
-      class="short mono"
-      value={show(value)}
-      maxLength={8}
-      onChange={(e) => change({ sep: e.currentTarget.value === "/" ? undefined : typed(e.currentTarget.value) })}
-    />
-  </label>
-);
 
 /** up leaves the prefix: one level up in the tree. */
 function up(prefix: Bytes, sep: Bytes): void {
@@ -105,30 +106,13 @@ function up(prefix: Bytes, sep: Bytes): void {
   change({ p: at < 0 ? undefined : prefix.slice(0, at + sep.length), k: undefined, tab: undefined });
 }
 
-/** useRefresh calls refresh while the page is seen and keys have changed. */
-function useRefresh(refresh: () => void, of: object): void {
-  const revision = Math.floor(num(report.value?.revision));
-  const [seen, setSeen] = useState(revision);
-  useEffect(() => {
-    if (revision === seen) return;
-    const timer = setTimeout(
-      () => {
-        setSeen(revision);
-        refresh();
-      },
-      seen === 0 ? 0 : refreshEvery,
-    );
-    return () => clearTimeout(timer);
-  }, [revision === seen, seen, of]);
-}
-
 function KeyTree({ prefix, sep, chosen }: { prefix: Bytes; sep: Bytes; chosen?: Bytes }) {
   const tree = useMemo(() => new Tree(prefix, sep), [prefix, sep]);
   useEffect(() => {
     if (chosen) tree.reveal(chosen);
   }, [tree, chosen]);
   useEffect(() => () => tree.end(), [tree]);
-  useRefresh(() => tree.refresh(), tree);
+  useFollow(() => tree.refresh());
   tree.changed.value; // render again when it changes
   const nodes = tree.nodes;
   const [at, setAt] = useState<Bytes | undefined>(chosen);
@@ -210,7 +194,7 @@ function KeyRows({ prefix, chosen }: { prefix: Bytes; chosen?: Bytes }) {
   const pages = useMemo(() => new KeyPages(prefix), [prefix]);
   const [active, setActive] = useState(-1);
   useEffect(() => () => pages.end(), [pages]);
-  useRefresh(() => pages.refresh(), pages);
+  useFollow(() => pages.refresh());
   pages.changed.value; // render again when rows have come
   if (!pages.loaded && pages.error) return <Failure error={pages.error} again={() => pages.refresh()} />;
   const key = (e: KeyboardEvent) => {

@@ -2,17 +2,18 @@
 import { signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type CallError, call, follow, inspect, num } from "../api.ts";
-import { type Bytes, fromBase64, range, show, toBase64, typed } from "../bytes.ts";
-import { editing } from "../cluster.ts";
+import { type Bytes, fromBase64, range, toBase64 } from "../bytes.ts";
+import { editing, mayWrite, rights } from "../cluster.ts";
 import { clock, count, rate, size, span } from "../format.ts";
 import { useLoad } from "../load.ts";
-import { ask, tell, tellError } from "../parts/dialog.tsx";
+import { ask, tell } from "../parts/dialog.tsx";
+import { Filter, tellNotChanged } from "../parts/form.tsx";
 import { Scroll } from "../parts/scroll.tsx";
 import { Empty, Failure, KeyName, Load, Tabs } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { rangeName } from "./ranges.ts";
-import type { Change, EventBatch, LeasesPage, Watcher, WatchersPage } from "../types.ts";
+import type { Change, EventBatch, Lease, LeasesPage, Watcher, WatchersPage } from "../types.ts";
 
 export function Live() {
   const parts = [
@@ -42,23 +43,18 @@ export function Live() {
 const prefixOnly = () => ({ p: route.value.params.p });
 
 /** Below is the field for the prefix of a page. */
-export function Below() {
-  const now = show(route.value.params.p ?? "");
-  const set = (text: string) => change({ p: typed(text) || undefined, id: undefined }, true);
-  return (
-    <input
-      class="wanted mono"
-      data-key="/"
-      type="search"
-      aria-label={t.below}
-      placeholder={t.below}
-      key={now}
-      value={now}
-      spellcheck={false}
-      onChange={(e) => set(e.currentTarget.value)}
-    />
-  );
-}
+export const Below = () => (
+  <Filter
+    name="prefix"
+    class="wanted mono"
+    data-key="/"
+    type="search"
+    label={t.below}
+    placeholder={t.below}
+    value={route.value.params.p ?? ""}
+    onChange={(p) => change({ p: p || undefined, id: undefined }, true)}
+  />
+);
 
 const every = 2000;
 
@@ -75,6 +71,7 @@ export function WatcherTable({ of }: { of: { key?: Bytes; prefix?: Bytes } }) {
         <>
           <p class="summary">
             {t.watchersFound(num(all))}
+            {watchers.length < num(all) && ` · ${t.firstShown(count(watchers.length))}`}
             {missing.length > 0 && <span class="bad"> {t.membersMissing(missing.join(", "))}</span>}
           </p>
           {watchers.length === 0 ? (
@@ -140,6 +137,10 @@ export function LeaseLink({ id }: { id: string }) {
   );
 }
 
+/** The end of a lease deletes all its keys. Of a lease with very many, the page knows only the first ones. */
+const mayEnd = ({ keys = [] }: Lease) =>
+  rights.value?.root || (keys.length > 0 && keys.every((key) => mayWrite(fromBase64(key))));
+
 function Leases({ prefix, id }: { prefix: Bytes; id?: string }) {
   const valid = !id || /^[0-9a-f]{1,16}$/i.test(id);
   const body = id && valid ? { id: idOf(id) } : { ...(prefix && range(prefix)), limit: 200 };
@@ -150,7 +151,7 @@ function Leases({ prefix, id }: { prefix: Bytes; id?: string }) {
       await call("v3/lease/revoke", { ID: lease });
       tell(t.done);
     } catch (e) {
-      tellError(e);
+      tellNotChanged(e);
     }
     found.refresh();
   };
@@ -158,7 +159,10 @@ function Leases({ prefix, id }: { prefix: Bytes; id?: string }) {
     <Load from={found}>
       {({ leases = [], count: all }) => (
         <>
-          <p class="summary">{id ? <a href={address("live/leases")}>{t.allLeases}</a> : t.leasesFound(num(all))}</p>
+          <p class="summary">
+            {id ? <a href={address("live/leases")}>{t.allLeases}</a> : t.leasesFound(num(all))}
+            {leases.length < num(all) && ` · ${t.firstShown(count(leases.length))}`}
+          </p>
           {leases.length === 0 ? (
             <Empty>{id ? t.leaseEnded : t.noLeases}</Empty>
           ) : (
@@ -198,7 +202,7 @@ function Leases({ prefix, id }: { prefix: Bytes; id?: string }) {
                           {num(l.key_count) > 3 && <span class="quiet">{t.others(num(l.key_count) - 3)}</span>}
                         </td>
                         <td>
-                          {editing.value && (
+                          {editing.value && mayEnd(l) && (
                             <button type="button" class="link" onClick={() => end(l.id)}>
                               {t.endLease}
                             </button>

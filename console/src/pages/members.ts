@@ -3,19 +3,25 @@ import { signal } from "@preact/signals";
 import { call, callWith } from "../api.ts";
 import { show } from "../bytes.ts";
 import { editing, refreshCluster } from "../cluster.ts";
-import { ask, tell, tellError } from "../parts/dialog.tsx";
+import { ask, tell } from "../parts/dialog.tsx";
+import { tellNotChanged } from "../parts/form.tsx";
 import type { Action } from "../parts/small.tsx";
-import { route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport, Member } from "../types.ts";
+import { joining } from "./joining.ts";
 
 /** adding is set while the form for a new member is open. old is the member that it replaces. */
 export const adding = signal<{ old?: Member } | undefined>(undefined);
 
+/** leaving is set while the page says how to remove the member that serves it. */
+export const leaving = signal<Member | undefined>(undefined);
+
 export const mayChange = (r: ClusterReport) => editing.value && !!r.root;
-/** joinsAs returns the name that the user has just given to a member which has not started. */
-export const joinsAs = (m: Member) =>
-  !m.name && route.value.params.id === m.id ? show(route.value.params.name ?? "") : "";
+/** joinsAs returns the name that the user has given to a member which has not started. */
+export function joinsAs(m: Member): string {
+  const { id, name = "" } = joining();
+  return !m.name && id === m.id ? show(name) : "";
+}
 export const nameOf = (m: Member) => m.name || joinsAs(m) || m.id;
 const idOf = (m: Member) => BigInt(`0x${m.id}`).toString();
 
@@ -40,7 +46,7 @@ async function run(agreed: Promise<boolean>, send: () => Promise<unknown>): Prom
     await onceWell(send);
     tell(t.done);
   } catch (e) {
-    tellError(e);
+    tellNotChanged(e);
   }
   refreshCluster();
 }
@@ -54,7 +60,11 @@ const lead = (m: Member) =>
     callWith("Grpc-Metadata-Cairn-Forward", "true", "v3/maintenance/transfer-leadership", { targetID: idOf(m) }),
   );
 
-export function remove(m: Member, r: ClusterReport): Promise<void> {
+export async function remove(m: Member, r: ClusterReport): Promise<void> {
+  if (m.id === r.member) {
+    leaving.value = m;
+    return;
+  }
   const rest = (r.members ?? []).filter((o) => o.id !== m.id && !o.learner);
   const alive = rest.filter((o) => !o.error).length;
   const text = m.learner || alive > rest.length / 2 ? t.removeText(rest.length) : t.removeUnsafe(alive, rest.length);

@@ -1,5 +1,6 @@
 // Is the cluster healthy? If not, what should I type?
 import { Crown } from "lucide-preact";
+import { useEffect } from "preact/hooks";
 import { num } from "../api.ts";
 import { here, leader, refreshCluster, report } from "../cluster.ts";
 import { count, percentOf, rate, seconds, size, span, utc } from "../format.ts";
@@ -14,6 +15,8 @@ import { Reach } from "../undo/reach.tsx";
 import { Charts, useTimelines } from "./charts.tsx";
 import { colorsOf } from "./colors.ts";
 import { AddMember, Joining } from "./join.tsx";
+import { rememberJoining } from "./joining.ts";
+import { Leaving } from "./leaving.tsx";
 import { actions, adding, joinsAs, mayChange, nameOf } from "./members.ts";
 import { type Timelines, newest, noHour } from "./timelines.ts";
 
@@ -24,6 +27,7 @@ export function Overview() {
 
 function Report({ r }: { r: ClusterReport }) {
   const members = r.members ?? [];
+  useEffect(() => rememberJoining(members), [r]);
   const colors = colorsOf(members);
   const joining = members.find(joinsAs); // its steps say what to do
   const found = (r.findings ?? []).filter(
@@ -51,6 +55,7 @@ function Report({ r }: { r: ClusterReport }) {
       </header>
       {!r.auth_enabled && !local() && <p class="warning">{t.usersAreOff}</p>}
       <Joining r={r} />
+      <Leaving r={r} />
       {findings.length > 0 && (
         <section class="findings" aria-label={t.findings}>
           {findings.map((group) => (

@@ -254,7 +254,9 @@ const perSecond = (r?: Rate) => {
   );
 };
 
-const topUser = (e: Entry) => e.writes?.top_user || e.reads?.top_user || "";
+/** topUser names the reader only if the page is about reads, or nobody writes: it must not pass for the writer. */
+const topUser = (e: Entry, order: By) =>
+  (order === "reads" || (order !== "writes" && !e.writes?.per_second) ? e.reads : e.writes)?.top_user ?? "";
 
 function Table({ entries, order, over, sep }: { entries: Entry[]; order: By; over: number; sep: Bytes }) {
   const [held, setHeld] = useState<Bytes[] | undefined>(); // the order while somebody points at the table
@@ -262,7 +264,7 @@ function Table({ entries, order, over, sep }: { entries: Entry[]; order: By; ove
   if (held) sorted.sort((a, b) => place(held, a) - place(held, b));
   const hold = () => setHeld(sorted.map((e) => e.prefix));
   const whole = sorted.reduce((n, e) => n + num(e.bytes), 0);
-  const withUsers = sorted.some(topUser);
+  const withUsers = sorted.some((e) => topUser(e, order));
   return (
     <Scroll label={t.pages.prefixes} onMouseEnter={hold} onMouseLeave={() => setHeld(undefined)}>
       <table>
@@ -308,7 +310,7 @@ function Table({ entries, order, over, sep }: { entries: Entry[]; order: By; ove
               <td class="n">{perSecond(e.writes)}</td>
               <td class="n">{perSecond(e.reads)}</td>
               <td class="n">{count(num(e.watchers))}</td>
-              {withUsers && <td>{reveal(topUser(e))}</td>}
+              {withUsers && <td>{reveal(topUser(e, order))}</td>}
               <td>
                 {!e.rest && (
                   <button

@@ -1,11 +1,13 @@
 // Services: the instances that frameworks have registered, and those that an operator has drained.
-import { fromBase64, reveal } from "../bytes.ts";
-import { editing } from "../cluster.ts";
+import { inspect, num } from "../api.ts";
+import { fromBase64, range, reveal } from "../bytes.ts";
+import { editing, mayReadAll, mayWrite } from "../cluster.ts";
 import { deleteKey, getKey, noKey, putKey } from "../kv.ts";
-import { ask, tell, tellError } from "../parts/dialog.tsx";
+import { ask, tell } from "../parts/dialog.tsx";
+import { tellNotChanged } from "../parts/form.tsx";
 import { t } from "../texts/texts.ts";
-import type { Group, Participant } from "../types.ts";
-import { GroupName, GroupTable, LeaseId, Remarks, shownOf, TimeLeft, useGroups } from "./groups.tsx";
+import type { Group, GroupsPage, Participant } from "../types.ts";
+import { GroupName, GroupTable, LeaseId, prefixOf, Remarks, shownOf, TimeLeft, useGroups } from "./groups.tsx";
 
 const drainSuffix = "/drained"; // as in package registry
 
@@ -28,8 +30,18 @@ export function Services() {
   return <GroupTable from={found} label={t.pages.services} none={t.noServices} head={head} rows={rows} />;
 }
 
+/** isLast asks for the whole service: the filter of the page may hide other instances, and so may a permission. */
+async function isLast(group: Group, instance: Participant): Promise<boolean> {
+  const { groups = [] } = await inspect<GroupsPage>("services", { ...range(prefixOf(group)), drained: true });
+  const { participants = [], drained = [], count } = groups.find((g) => g.name === group.name) ?? {};
+  const serves = (p: Participant) => p.key !== instance.key && !drained.some((mark) => mark.value === p.value);
+  return mayReadAll(prefixOf(group)) && participants.length === num(count) && !participants.some(serves);
+}
+
+const markOf = (instance: Participant) => fromBase64(instance.key) + drainSuffix;
+
 async function drain(group: Group, instance: Participant): Promise<void> {
-  const last = group.count === "1";
+  const last = await isLast(group, instance);
   const text = (
     <>
       <p>{t.drainText}</p>
@@ -37,7 +49,7 @@ async function drain(group: Group, instance: Participant): Promise<void> {
     </>
   );
   if (!(await ask(t.drainQ(reveal(instance.value ?? "")), text, t.drain, last))) return;
-  await putKey(noKey(fromBase64(instance.key) + drainSuffix), ""); // a mark that exists is as good
+  await putKey(noKey(markOf(instance)), ""); // a mark that exists is as good
   tell(t.done);
 }
 
@@ -52,9 +64,10 @@ function Rows({ group, changed }: { group: Group; changed: () => void }) {
   const instances = shownOf(group);
   const marks = group.drained ?? [];
   const isMarked = (p: Participant) => marks.some((mark) => mark.value === p.value);
-  const button = (name: string, run: () => Promise<void>) =>
-    editing.value && (
-      <button type="button" class="link" onClick={() => run().catch(tellError).then(changed)}>
+  const button = (name: string, key: string, run: () => Promise<void>) =>
+    editing.value &&
+    mayWrite(key) && (
+      <button type="button" class="link" onClick={() => run().catch(tellNotChanged).then(changed)}>
         {name}
       </button>
     );
@@ -75,7 +88,7 @@ function Rows({ group, changed }: { group: Group; changed: () => void }) {
             <LeaseId of={p} />
             {p.owner && <div class="quiet">{reveal(p.owner)}</div>}
           </td>
-          <td>{p.drainable && !isMarked(p) && button(t.drain, () => drain(group, p))}</td>
+          <td>{p.drainable && !isMarked(p) && button(t.drain, markOf(p), () => drain(group, p))}</td>
         </tr>
       ))}
       {marks.map((mark, i) => (
@@ -85,7 +98,7 @@ function Rows({ group, changed }: { group: Group; changed: () => void }) {
           <td class="warn" colSpan={4}>
             {group.participants?.some((p) => p.value === mark.value) ? t.stillRegistered : t.drained}
           </td>
-          <td>{button(t.restoreInstance, () => restore(mark))}</td>
+          <td>{button(t.restoreInstance, fromBase64(mark.key), () => restore(mark))}</td>
         </tr>
       ))}
       <Remarks of={group} columns={7} other="locks" />

@@ -1,174 +1,131 @@
-// Export, import, copy, rename and delete of all keys below a prefix. The user sees the list first. Each step is a
-// transaction that does nothing if one of its keys has changed since then.
+// Export, import, copy, move and delete of all keys below a prefix. The user sees the list first.
 import { signal } from "@preact/signals";
-import { useEffect, useState } from "preact/hooks";
 import { inspect, num } from "../api.ts";
-import { type Bytes, fromBase64, range, show, toBase64, typed } from "../bytes.ts";
-import { editing } from "../cluster.ts";
+import { type Bytes, fromBase64, range, show, typed } from "../bytes.ts";
+import { editing, mayReadAll, mayWriteBelow } from "../cluster.ts";
 import { count, size } from "../format.ts";
-import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
-import type { Action } from "../parts/small.tsx";
-import { change, go } from "../route.ts";
+import { runJob, showCounts } from "../jobs/job.tsx";
+import { type Change, changeAll, importAll } from "../jobs/subtree.ts";
+import { useLoad } from "../load.ts";
+import { ask, tell, tellError } from "../parts/dialog.tsx";
+import { Field, FormDialog, useForm } from "../parts/form.tsx";
+import { type Action, Load } from "../parts/small.tsx";
+import { change, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
-import type { KeyValue, KeysPage, Row, WatchersPage } from "../types.ts";
+import type { KeyValue, KeysPage, WatchersPage } from "../types.ts";
 import { download } from "../value/view.tsx";
 import { exportLines, readExport } from "./exportfile.ts";
-import { inSteps, unmade } from "./steps.ts";
 import { valuesOf } from "./values.ts";
 
-type Job = "delete" | "copy" | "rename";
-const job = signal<{ kind: Job; prefix: Bytes; keys: number } | undefined>(undefined);
+type Kind = Change["kind"];
+const asked = signal<{ kind: Kind; prefix: Bytes } | undefined>(undefined);
+
+const titleOf = (verb: string, prefix: Bytes) => t.jobTitle(verb, prefix ? show(prefix) : t.everything);
 
 export function subtreeActions(prefix: Bytes, keys: number): Action[] {
-  const start = (kind: Job) => () => (job.value = { kind, prefix, keys });
-  if (keys === 0) return editing.value ? [{ name: t.importKeys, run: importKeys }] : [];
+  const start = (kind: Kind) => () => (asked.value = { kind, prefix });
+  const some = keys > 0;
+  const writes = editing.value && mayWriteBelow("");
+  const writesHere = editing.value && mayWriteBelow(prefix);
   return [
-    { name: t.exportKeys, run: () => exportKeys(prefix).catch(tellError) },
-    { name: t.undoChanges, run: () => go("undo", { p: prefix }) },
-    ...(editing.value
-      ? [
-          { name: t.importKeys, run: importKeys },
-          ...(prefix
-            ? [
-                { name: t.copyKeys, run: start("copy") },
-                { name: t.renameKeys, run: start("rename") },
-              ]
-            : []),
-          { name: t.deleteKeys, run: start("delete"), bad: true },
-        ]
-      : []),
-  ];
+    some && { name: t.exportKeys, run: () => exportKeys(prefix, keys) },
+    some && mayReadAll(prefix) && { name: t.undoChanges, run: () => go("undo", { p: prefix }) },
+    writes && { name: t.importKeys, run: importKeys },
+    some && writes && prefix !== "" && { name: t.copyKeys, run: start("copy") },
+    some && writesHere && prefix !== "" && { name: t.renameKeys, run: start("move") },
+    some && writesHere && { name: t.deleteKeys, run: start("delete"), bad: true },
+  ].filter((action) => action !== false);
 }
 
-async function exportKeys(prefix: Bytes): Promise<void> {
+/** A part of the keys would pass for all of them, so a stopped export gives no file. */
+async function exportKeys(prefix: Bytes, keys: number): Promise<void> {
   const pages: KeyValue[][] = [];
-  for await (const kvs of valuesOf(prefix)) pages.push(kvs);
-  const lines = exportLines(pages.flat());
-  download(lines, "keys.jsonl");
-  tell(t.exported(count(lines.length)));
+  const { stopped, error } = await runJob(titleOf(t.exportKeys, prefix), keys, async (tally) => {
+    for await (const kvs of valuesOf(prefix)) {
+      pages.push(kvs);
+      tally.done = Math.min(keys, tally.done + kvs.length);
+      if (tally.stopped) return;
+    }
+  });
+  if (stopped || error) return tell(`${t.notExported} ${error}`, undefined, true);
+  const kvs = pages.flat();
+  download(exportLines(kvs), "keys.jsonl");
+  tell(t.exported(count(kvs.length)));
 }
 
 function importKeys(): void {
   const input = document.createElement("input");
   input.type = "file";
-  input.onchange = async () => {
-    try {
-      const file = input.files?.[0];
-      if (!file) return;
-      const kvs = readExport(new Uint8Array(await file.arrayBuffer()));
-      if (!(await ask(t.importQ(count(kvs.length)), t.importText, t.importKeys))) return;
-      const left = await inSteps(
-        kvs,
-        (kv) => [{ request_put: { key: kv.key, value: kv.value } }],
-        (kv) => [unmade(kv.key)],
-      );
-      tell(left.length > 0 ? t.importedBut(count(kvs.length - left.length), count(left.length)) : t.done);
-    } catch (e) {
-      tellError(e);
-    }
-  };
+  input.onchange = () => input.files?.[0] && importFile(input.files[0]).catch(tellError);
   input.click();
 }
 
-const still = (r: Row | KeyValue) => ({ key: r.key, target: "MOD", result: "EQUAL", mod_revision: r.mod_revision });
+async function importFile(file: File): Promise<void> {
+  const kvs = readExport(new Uint8Array(await file.arrayBuffer()));
+  if (!(await ask(t.importQ(count(kvs.length)), t.importText, t.importKeys))) return;
+  const title = t.jobTitle(t.importKeys, file.name);
+  showCounts(title, "import", await runJob(title, kvs.length, (tally) => importAll(kvs, tally)));
+}
 
-/** SubtreeJob shows what will happen, and then the progress. */
+/** SubtreeJob shows what will happen, and starts it. */
 export function SubtreeJob() {
-  const j = job.value;
-  return j ? <Work key={`${j.kind} ${j.prefix}`} {...j} /> : null;
+  const job = asked.value;
+  return job ? <Question key={`${job.kind} ${job.prefix}`} {...job} /> : null;
+}
+
+async function run(title: string, what: Change, keys: number): Promise<void> {
+  const tally = await runJob(title, keys, (tally) => changeAll(what, tally));
+  // The form stays, with what was typed.
+  if (tally.error && tally.done + tally.unknown === 0) throw new Error(`${t.nothingChanged} ${tally.error}`);
+  asked.value = undefined;
+  const { kind, prefix, to } = what;
+  const undoable = kind === "delete" && tally.done + tally.unknown > 0 && mayReadAll(prefix);
+  showCounts(title, kind, tally, undoable ? { name: t.undo, run: () => go("undo", { p: prefix }) } : undefined);
+  // Otherwise the user needs the old prefix: it has the rest.
+  if (kind !== "delete" && tally.complete && route.value.page === "keys") {
+    change({ p: to, k: undefined, tab: undefined });
+  }
 }
 
 const shownNames = 100;
 
-function Work({ kind, prefix, keys }: { kind: Job; prefix: Bytes; keys: number }) {
-  const [first, setFirst] = useState<KeysPage | undefined>();
-  const [watchers, setWatchers] = useState(0);
-  const [target, setTarget] = useState(show(prefix));
-  const [done, setDone] = useState(-1);
-  const [stopped] = useState({ now: false });
-  const close = () => {
-    stopped.now = true;
-    job.value = undefined;
-  };
-  useEffect(() => {
-    inspect<KeysPage>("keys", { ...range(prefix), limit: shownNames }).then(setFirst, tellError);
-    inspect<WatchersPage>("watchers", { ...range(prefix), limit: 1 }).then(
-      (w) => setWatchers(num(w.count)),
-      () => {},
-    );
-  }, []);
-
-  const run = async () => {
-    const to = typed(target);
-    if (kind !== "delete" && (to === prefix || to.startsWith(prefix) || prefix.startsWith(to)))
-      return tellError(new Error(t.otherPrefixNeeded));
-    setDone(0);
-    let left = 0;
-    let before = 0;
-    const moved = (n: number) => {
-      setDone(before + n);
-      return !stopped.now;
-    };
-    const name = (kv: KeyValue) => toBase64(to + fromBase64(kv.key).slice(prefix.length));
-    const remove = (kv: KeyValue) => ({ request_delete_range: { key: kv.key } });
-    const put = (kv: KeyValue) => ({ request_put: { key: name(kv), value: kv.value, lease: kv.lease } });
-    try {
-      // The keys are those of one revision: newer ones stay.
-      for await (const kvs of valuesOf(prefix, num(first?.revision))) {
-        const rest = await inSteps(
-          kvs,
-          (kv) => (kind === "delete" ? [remove(kv)] : kind === "copy" ? [put(kv)] : [put(kv), remove(kv)]),
-          (kv) => (kind === "delete" ? [still(kv)] : [still(kv), unmade(name(kv))]),
-          moved,
-        );
-        left += rest.length;
-        before += kvs.length;
-        if (stopped.now) break;
-      }
-      const undo = kind === "delete" ? { name: t.undo, run: () => go("undo", { p: prefix }) } : undefined;
-      tell(left > 0 ? t.keysStayed(count(left)) : t.done, undo, left > 0);
-      if (kind !== "delete") change({ p: to, k: undefined, tab: undefined });
-    } catch (e) {
-      tellError(e);
-    }
-    job.value = undefined;
-  };
-  const verb = { delete: t.deleteKeys, copy: t.copyKeys, rename: t.renameKeys }[kind];
-  const names = first?.rows ?? [];
-  const all = num(first?.count) || keys;
+function Question({ kind, prefix }: { kind: Kind; prefix: Bytes }) {
+  const first = useLoad((signal) => inspect<KeysPage>("keys", { ...range(prefix), limit: shownNames }, signal), []);
+  const watched = useLoad((signal) => inspect<WatchersPage>("watchers", { ...range(prefix), limit: 1 }, signal), []);
+  const watchers = num(watched.data?.count);
+  const keys = num(first.data?.count);
+  const verb = { delete: t.deleteKeys, copy: t.copyKeys, move: t.renameKeys }[kind];
+  const title = titleOf(verb, prefix);
+  const close = () => (asked.value = undefined);
+  const form = useForm("subtree", { to: show(prefix) }, (values) => {
+    const to = typed(values.to);
+    if (kind !== "delete" && to === prefix) throw new Error(t.otherPrefixNeeded);
+    if (kind !== "delete" && !mayWriteBelow(to)) throw new Error(t.mayNotWriteBelow(show(to)));
+    return run(title, { kind, prefix, to, revision: num(first.data?.revision) }, keys);
+  });
   return (
-    <Dialog title={t.jobTitle(verb, prefix ? show(prefix) : t.everything)} changes onClose={close}>
-      <p class="text">
-        {t.keysAndBytes(count(all), size(num(first?.bytes)))}
-        {watchers > 0 && ` · ${t.watchersFound(watchers)}`}
-      </p>
-      <ul class="plain mono names">
-        {names.map((r) => (
-          <li key={r.key}>{show(fromBase64(r.key))}</li>
-        ))}
-        {all > names.length && names.length > 0 && <li class="quiet">{t.others(all - names.length)}</li>}
-      </ul>
-      {kind !== "delete" && (
-        <label>
-          {t.newPrefix}
-          <input class="mono" value={target} spellcheck={false} onInput={(e) => setTarget(e.currentTarget.value)} />
-        </label>
+    <FormDialog of={form} title={title} verb={verb} bad={kind === "delete"} disabled={keys === 0} onClose={close}>
+      <Load from={first}>
+        {({ rows = [], bytes }) => (
+          <>
+            <p class="text">
+              {t.keysAndBytes(count(keys), size(num(bytes)))}
+              {watchers > 0 && ` · ${t.watchersFound(watchers)}`}
+            </p>
+            <ul class="plain mono names">
+              {rows.map((r) => (
+                <li key={r.key}>{show(fromBase64(r.key))}</li>
+              ))}
+              {keys > rows.length && <li class="quiet">{t.others(keys - rows.length)}</li>}
+            </ul>
+          </>
+        )}
+      </Load>
+      {kind === "delete" ? (
+        <p class="text quiet">{t.deleteKeysText}</p>
+      ) : (
+        <Field of={form} name="to" label={t.newPrefix} class="mono" autofocus />
       )}
-      {kind === "delete" && <p class="text quiet">{t.deleteKeysText}</p>}
-      {done >= 0 && <progress max={all} value={done} aria-label={verb} />}
-      <footer>
-        <button type="button" onClick={close}>
-          {done >= 0 ? t.stop : t.cancel}
-        </button>
-        <button
-          type="button"
-          class={kind === "delete" ? "main bad" : "main"}
-          disabled={done >= 0 || !first}
-          onClick={run}
-        >
-          {verb}
-        </button>
-      </footer>
-    </Dialog>
+    </FormDialog>
   );
 }

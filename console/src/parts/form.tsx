@@ -158,7 +158,7 @@ interface InputProps
     InputHTMLAttributes<HTMLInputElement>,
     "class" | "required" | "autofocus" | "autocomplete" | "placeholder" | "pattern" | "min" | "max" | "step"
   > {
-  type?: "text" | "password" | "number" | "url";
+  type?: "text" | "password" | "number" | "url" | "search";
 }
 
 export function Field<V extends Texts>(p: FieldProps<V> & InputProps & { hint?: ComponentChildren }) {

@@ -1,8 +1,9 @@
 // The small parts that all pages share.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { CallError } from "../api.ts";
+import { CallError } from "../api.ts";
 import { type Bytes, show } from "../bytes.ts";
+import { leaderless, trouble } from "../cluster.ts";
 import { clock, percentOf, utc } from "../format.ts";
 import type { Loaded } from "../load.ts";
 import { address } from "../route.ts";
@@ -60,13 +61,28 @@ export const folder = (name: Bytes): Bytes => name.slice(0, name.lastIndexOf("/"
 export const Time = ({ ms }: { ms: number }) =>
   ms > 0 ? <time title={utc(ms)}>{clock(ms)}</time> : <span class="quiet">{t.notKnown}</span>;
 
+/** explain returns the message of an error, with the next step where the member's words lack it. */
+export function explain(e: unknown): string {
+  const summary = e instanceof CallError ? summaryOf(e) : t.failed;
+  return summary === t.failed ? (e as Error).message : summary;
+}
+
+/** The member itself answers the polls, so it is the quorum that the call has waited for. */
+const lacksQuorum = (error: CallError) => error.unanswered && leaderless.value && !trouble.value;
+
+function summaryOf(error: CallError): string {
+  if (error.denied) return t.denied;
+  if (error.unknown) return t.unknownCall;
+  if (lacksQuorum(error)) return t.needsQuorum;
+  return error.unreachable && !error.fromMember ? t.unreachable : t.failed;
+}
+
 /** Failure says what did not work and what to do. The server's own words stand below. */
 export function Failure({ error, again }: { error: CallError; again?: () => void }) {
-  const what = error.denied ? t.denied : error.unreachable ? t.unreachable : error.unknown ? t.unknownCall : t.failed;
   return (
     <div class="failure" role="alert">
-      <p>{what}</p>
-      <p class="quiet mono">{error.message}</p>
+      <p>{summaryOf(error)}</p>
+      {!lacksQuorum(error) && <p class="quiet mono">{error.message}</p>}
       {again && !error.denied && (
         <button type="button" onClick={again}>
           {t.tryAgain}
@@ -78,8 +94,13 @@ export function Failure({ error, again }: { error: CallError; again?: () => void
 
 export const Empty = ({ children }: { children: ComponentChildren }) => <div class="empty">{children}</div>;
 
+interface LoadProps<T> {
+  from: Omit<Loaded<T>, "refresh"> & { refresh: () => void };
+  children: (data: T) => ComponentChildren;
+}
+
 /** Load shows the data of a call, or why there is none. Old data stays while newer data does not come. */
-export function Load<T>({ from, children }: { from: Loaded<T>; children: (data: T) => ComponentChildren }) {
+export function Load<T>({ from, children }: LoadProps<T>) {
   if (from.data === undefined) {
     if (from.error) return <Failure error={from.error} again={from.refresh} />;
     return (

@@ -1,33 +1,37 @@
 // The buttons that bring back the old value of one key.
-import { useState } from "preact/hooks";
-import { type Bytes, fromBase64, reveal, toText } from "../bytes.ts";
+import { type Bytes, fromBase64, fromText, reveal, shellQuote, toText } from "../bytes.ts";
+import { here, report } from "../cluster.ts";
 import { count } from "../format.ts";
 import { useLoad } from "../load.ts";
-import { Dialog, tell, tellError } from "../parts/dialog.tsx";
+import { Dialog, tell } from "../parts/dialog.tsx";
+import { Form, Submit, tellNotChanged, useForm } from "../parts/form.tsx";
 import { Command, Load } from "../parts/small.tsx";
 import { t } from "../texts/texts.ts";
 import { Compare } from "../value/compare.tsx";
 import { formOf } from "../value/editable.ts";
 import { detect } from "../value/formats.ts";
 import { CompareObjects } from "../value/object.tsx";
-import { applyToKey, type Outcome, previewOfKey, type Step } from "./planner.ts";
+import { applyToKey, type Outcome, previewOfKey, type Reason, type Step } from "./planner.ts";
 
 /** undoAction is the button of a note. It takes back the write that made a revision. */
 export function undoAction(key: Bytes, revision: number, changed: () => void) {
   const run = () =>
-    applyToKey(key, { at: revision - 1 }, revision).then((done) => tellOutcome(key, done, changed), tellError);
+    applyToKey(key, { at: revision - 1 }, revision).then((done) => tellOutcome(key, done, changed), tellNotChanged);
   return { name: t.undo, run };
 }
 
 function tellOutcome(key: Bytes, done: Outcome, changed: () => void): void {
   const findings = (done.findings ?? []).map((f) => reveal(f, "\n"));
   const revision = Number(done.revisions);
-  if (done.error || done.missing) {
+  if (done.unsure) {
+    tell(t.answerLost(done.error ?? ""), undefined, true);
+  } else if (done.error || done.missing) {
     tell(done.error ?? t.goneAgain("1"), undefined, true);
   } else if (done.written > 0) {
     tell([t.restored(count(revision)), ...findings].join(" "), undoAction(key, revision, changed));
   } else {
-    const why = done.left ? t.leftAlone(t.reasons[done.left]) : t.nothingDiffers;
+    const [left = "unchanged"] = Object.keys(done.left) as Reason[];
+    const why = left === "unchanged" ? t.nothingDiffers : t.leftAlone(t.reasons[left]);
     tell([why, ...findings].join(" "), undefined, true);
   }
   changed();
@@ -45,40 +49,32 @@ interface RestoreProps {
 export function Restore({ key_, revision, until, onClose, onSaved }: RestoreProps) {
   const target = { at: until };
   const preview = useLoad((signal) => previewOfKey(key_, target, signal), [key_, until]);
-  const [busy, setBusy] = useState(false);
   const step = preview.data?.steps[0];
-  const save = async () => {
-    setBusy(true);
-    try {
-      const done = await applyToKey(key_, target, preview.data?.revision ?? 0);
-      tellOutcome(key_, done, onSaved);
-      if (done.written > 0) onClose();
-      else preview.refresh();
-    } catch (e) {
-      tellError(e);
-    }
-    setBusy(false);
-  };
+  const form = useForm("restore", {}, async (_, unanswered) => {
+    const done = await applyToKey(key_, target, preview.data?.revision ?? 0);
+    tellOutcome(key_, done, onSaved);
+    if (done.left.unchanged && unanswered.length > 0) tell(t.done); // the earlier attempt has written it
+    if (done.written > 0 || done.left.unchanged) onClose();
+    else preview.refresh();
+  });
+  const footer = (
+    <footer>
+      {step?.leased && !step.left && <span class="quiet grow">{t.keepsLease}</span>}
+      <button type="button" onClick={onClose}>
+        {t.cancel}
+      </button>
+      <Submit of={form} disabled={!step || !!step.left || !!preview.data?.command}>
+        {t.restore}
+      </Submit>
+    </footer>
+  );
   return (
     <Dialog title={t.restoreRevision(count(revision))} wide changes onClose={onClose}>
       <Load from={preview}>{() => <BothValues step={step} />}</Load>
       {step?.left && <p class="warning">{t.leftAlone(t.reasons[step.left])}</p>}
       <NeedsPause command={preview.data?.command} />
       <Findings of={preview.data?.findings} />
-      <footer>
-        {step?.leased && !step.left && <span class="quiet grow">{t.keepsLease}</span>}
-        <button type="button" onClick={onClose}>
-          {t.cancel}
-        </button>
-        <button
-          type="button"
-          class="main"
-          disabled={busy || !step || !!step.left || !!preview.data?.command}
-          onClick={save}
-        >
-          {t.restore}
-        </button>
-      </footer>
+      <Form of={form} footer={footer} />
     </Dialog>
   );
 }
@@ -86,11 +82,22 @@ export function Restore({ key_, revision, until, onClose, onSaved }: RestoreProp
 export const Findings = ({ of = [] }: { of?: string[] }) =>
   of.length > 0 ? <p class="warning lines">{reveal(of.join("\n"), "\n")}</p> : null;
 
+/** UndoCommand names this member in a command. Otherwise the command would change the cluster at localhost. */
+export function UndoCommand({ text }: { text: string }) {
+  const endpoint = shellQuote(fromText(here.value?.client_urls?.[0] ?? location.origin));
+  return (
+    <>
+      <Command text={text.replace(/(?<=^cairn undo |(^|; )cairn kube undo )/g, () => `--endpoints ${endpoint} `)} />
+      {(report.value?.auth_enabled || endpoint.includes("https:")) && <p class="quiet">{t.addYourOptions}</p>}
+    </>
+  );
+}
+
 export const NeedsPause = ({ command }: { command?: string }) =>
   command ? (
     <div>
       <p class="warning">{t.needsPause}</p>
-      <Command text={command} />
+      <UndoCommand text={command} />
     </div>
   ) : null;
 

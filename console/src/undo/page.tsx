@@ -3,7 +3,9 @@ import { useEffect, useState } from "preact/hooks";
 import { inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, prefixEnd, show } from "../bytes.ts";
 import { here } from "../cluster.ts";
+import { useFollow } from "../follow.ts";
 import { count } from "../format.ts";
+import { Counts } from "../jobs/job.tsx";
 import { useLoad } from "../load.ts";
 import { Empty, Load, Tabs } from "../parts/small.tsx";
 import { Below } from "../pages/live.tsx";
@@ -11,10 +13,12 @@ import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { AccessAnswer } from "../types.ts";
 import { Findings } from "./key.tsx";
-import { type Outcome, type Run, type Target, timelineOf } from "./planner.ts";
-import { PreviewOf } from "./preview.tsx";
+import { type Run, type Target, timelineOf } from "./planner.ts";
+import { type Applied, PreviewOf } from "./preview.tsx";
 import { Reach } from "./reach.tsx";
 import { Moment, Runs } from "./timeline.tsx";
+
+const timelineEvery = 5000; // milliseconds; a search reads many revisions
 
 export function Undo() {
   const prefix = route.value.params.p ?? "";
@@ -48,8 +52,9 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const { id, rev } = route.value.params;
   const [depth, setDepth] = useState(0);
   const [round, setRound] = useState(0);
-  const [result, setResult] = useState<{ done: Outcome; ticked: number }>();
+  const [result, setResult] = useState<Applied>();
   const timeline = useLoad((signal) => timelineOf(prefix, depth, signal), [depth, round]);
+  useFollow(timeline.refresh, timelineEvery);
   const target = chosenTarget();
   // New keys are rarely the mistake, and their undo would delete them.
   const losses = timeline.data?.runs.filter((r) => r.kind !== "creation").sort((a, b) => endOf(b) - endOf(a));
@@ -61,8 +66,8 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   useEffect(() => setResult(undefined), [id, rev]);
   if (timeline.error?.denied) return <OwnPrefixes />;
 
-  const applied = (done: Outcome, ticked: number) => {
-    setResult({ done, ticked });
+  const applied = (result: Applied) => {
+    setResult(result);
     setRound(round + 1);
   };
   const before = String(Number.parseInt(id, 10) - 1);
@@ -96,7 +101,7 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
             key={`${id} ${rev} ${round} ${keysPrefix}`}
             prefix={keysPrefix}
             target={target}
-            suggests={!result}
+            before={result}
             applied={applied}
           />
         ) : (
@@ -107,17 +112,19 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   );
 }
 
-function Result({ done, ticked, prefix }: { done: Outcome; ticked: number; prefix: Bytes }) {
-  const whole = done.written === ticked && !done.error && !done.missing && !done.findings;
+function Result({ tally, remarks, prefix }: Applied & { prefix: Bytes }) {
+  const { revisions, findings, missing, unchecked } = remarks;
+  const whole = tally.complete && missing === 0 && findings.length === 0;
+  // The revisions of unknown writes are missing, so the link would take back only a part.
+  const takeBack = revisions.length > 0 && tally.unknown === 0;
   return (
     <>
-      <p class={whole ? "result" : "warning"} role="status">
-        {t.undone(count(done.written), count(ticked))} {done.left && t.leftAlone(t.reasons[done.left])}{" "}
-        {done.missing && t.goneAgain(count(done.missing))} {done.error}{" "}
-        {done.unsure && t.mayBeWritten(count(done.unsure))} {done.unchecked && t.checkWithKubectl}{" "}
-        {done.revisions && <a href={address("undo", { p: prefix, id: done.revisions })}>{t.undoTheUndo}</a>}
-      </p>
-      <Findings of={done.findings} />
+      <div class={whole ? "result" : "warning"} role="status">
+        <Counts kind="undo" of={tally} />
+        {missing > 0 && t.goneAgain(count(missing))} {unchecked && t.checkWithKubectl}{" "}
+        {takeBack && <a href={address("undo", { p: prefix, id: revisions.join(",") })}>{t.undoTheUndo}</a>}
+      </div>
+      <Findings of={findings} />
     </>
   );
 }

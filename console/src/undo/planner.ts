@@ -40,12 +40,13 @@ export interface Timeline {
 export type Target = { at: number; revisions?: undefined } | { at?: undefined; revisions: string };
 
 export type Reason =
-  "lease-ended" | "changed-later" | "lock" | "instance" | "leased" | "released" | "harmful" | "denied";
+  "lease-ended" | "changed-later" | "lock" | "instance" | "leased" | "released" | "harmful" | "denied" | "unchanged";
 
 export interface Value {
   bytes: string; // base64; only the beginning of a long value
   size: number;
   revision: number;
+  created: number;
 }
 
 /** Step is what an undo does to one key. */
@@ -73,7 +74,7 @@ export interface Outcome {
   unsure?: number; // may be written, too
   unchecked?: boolean; // the controllers of Kubernetes have yet to see the objects
   revisions: string; // of the writes
-  left?: Reason; // of the first key that was left alone
+  left: Partial<Record<Reason, number>>;
   missing?: number; // written, and gone again at the check
   findings?: string[];
   error?: string; // what has stopped the writes

@@ -3,31 +3,33 @@ import { useState } from "preact/hooks";
 import { type Bytes, fromBase64, reveal, shellQuote, show, toText } from "../bytes.ts";
 import { editing } from "../cluster.ts";
 import { count, size } from "../format.ts";
+import { runJob } from "../jobs/job.tsx";
+import type { Tally } from "../jobs/tally.ts";
 import { useLoad } from "../load.ts";
-import { ask, Dialog, tellError } from "../parts/dialog.tsx";
+import { ask, Dialog } from "../parts/dialog.tsx";
+import { Filter } from "../parts/form.tsx";
 import { Scroll } from "../parts/scroll.tsx";
-import { Command, Empty, folder, KeyName, Load } from "../parts/small.tsx";
+import { Empty, folder, KeyName, Load } from "../parts/small.tsx";
 import { address } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { difference } from "../value/difference.ts";
 import { Diff } from "../value/object.tsx";
-import { BothValues, Findings, NeedsPause } from "./key.tsx";
-import {
-  apply,
-  type Outcome,
-  type Preview,
-  pathOf,
-  previewOf,
-  previewOfKey,
-  type Step,
-  type Target,
-} from "./planner.ts";
+import { type Remarks, Undoing } from "./apply.ts";
+import { BothValues, Findings, NeedsPause, UndoCommand } from "./key.tsx";
+import { type Preview, pathOf, previewOf, previewOfKey, type Step, type Target } from "./planner.ts";
+
+/** Applied is what an undo has done. */
+export interface Applied {
+  tally: Tally;
+  remarks: Remarks;
+  ticked: Set<string>;
+}
 
 interface Props {
   prefix: Bytes;
   target: Target;
-  suggests: boolean; // false after an undo: the keys that remain are those that the user did not want
-  applied: (done: Outcome, ticked: number) => void;
+  before?: Applied;
+  applied: (result: Applied) => void;
 }
 
 const rowsAtOnce = 100;
@@ -60,7 +62,7 @@ export function PreviewOf(props: Props) {
         preview.too_large ? (
           <div>
             <p class="warning">{t.undoTooLarge}</p>
-            <Command text={commandFor(props.prefix, props.target)} />
+            <UndoCommand text={commandFor(props.prefix, props.target)} />
           </div>
         ) : (
           <>
@@ -74,17 +76,19 @@ export function PreviewOf(props: Props) {
   );
 }
 
-function Steps({ prefix, target, suggests, applied, preview }: Props & { preview: Preview }) {
-  const [filter, setFilter] = useState("");
+function Steps({ prefix, target, before, applied, preview }: Props & { preview: Preview }) {
+  const [typedFilter, setFilter] = useState<Bytes>("");
+  const filter = typedFilter.split(" ").map(show).join(" ");
   const shown = filter ? preview.steps.filter((s) => matches(s, filter)) : preview.steps;
   const planned = shown.filter((s) => !s.left);
   const left = shown.filter((s) => s.left);
   // Since a moment, others may have written on purpose. So only deleted keys are ticked, as in `cairn undo --at`.
-  const suggested = (s: Step) => suggests && !preview.command && (target.revisions || s.action === "bring-back");
+  const usual = (s: Step) => !preview.command && (target.revisions || s.action === "bring-back");
+  // After an undo, the keys that remain are those that the user did not want, and those that it has not reached.
+  const suggested = (s: Step) => (before ? before.ticked.has(s.key) : usual(s));
   const [marked, setTicked] = useState(() => planned.filter(suggested));
   // A key that the filter hides keeps its tick, but is not written.
   const ticked = filter ? marked.filter((s) => matches(s, filter)) : marked;
-  const [busy, setBusy] = useState(false);
   const summary = actions
     .map((action) => [action, ticked.filter((s) => s.action === action).length] as const)
     .filter(([, n]) => n > 0)
@@ -102,21 +106,23 @@ function Steps({ prefix, target, suggests, applied, preview }: Props & { preview
     );
     const title = t.jobTitle(t.undo, prefix ? show(prefix) : t.everything);
     if (!(await ask(title, text, t.apply, named || ticked.some((s) => s.action === "delete")))) return;
-    setBusy(true);
-    await apply(prefix, target, preview.revision, ticked).then((done) => applied(done, ticked.length), tellError);
-    setBusy(false);
+    const undoing = new Undoing(prefix, target, preview.revision);
+    const tally = await runJob(title, ticked.length, (tally) => undoing.run(ticked, tally));
+    const unfinished = tally.notTried + tally.unknown > 0;
+    applied({ tally, remarks: undoing.remarks, ticked: new Set(unfinished ? ticked.map((s) => s.key) : []) });
   };
   const table = { target, ticked: marked, setTicked };
   return (
     <>
       <div class="bar">
         {preview.steps.length > 1 && (
-          <input
+          <Filter
+            name="undo-filter"
             type="search"
-            aria-label={t.filterSteps}
+            label={t.filterSteps}
             placeholder={t.filterSteps}
-            value={filter}
-            onInput={(e) => setFilter(e.currentTarget.value)}
+            value={typedFilter}
+            onChange={setFilter}
           />
         )}
         <span class="total">
@@ -124,11 +130,10 @@ function Steps({ prefix, target, suggests, applied, preview }: Props & { preview
           {shown.length < preview.steps.length && t.filteredOut(count(preview.steps.length - shown.length))}
         </span>
         {!editing.value && <span class="quiet">{t.undoNeedsEditing}</span>}
-        <button type="button" class="main" disabled={!editing.value || busy || ticked.length === 0} onClick={run}>
+        <button type="button" class="main" disabled={!editing.value || ticked.length === 0} onClick={run}>
           {t.apply}
         </button>
       </div>
-      {busy && <progress aria-label={t.apply} />}
       {planned.length > 0 && <StepTable {...table} steps={planned} />}
       {left.length > 0 && <StepTable {...table} steps={left} />}
     </>

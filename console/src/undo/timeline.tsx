@@ -3,7 +3,8 @@ import { useState } from "preact/hooks";
 import { type Int64, inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, reveal } from "../bytes.ts";
 import { count, span } from "../format.ts";
-import { Empty, KeyName, Time } from "../parts/small.tsx";
+import { Field, Form, useForm } from "../parts/form.tsx";
+import { Empty, explain, KeyName, Time } from "../parts/small.tsx";
 import { eachChange } from "../past.ts";
 import { address, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
@@ -95,28 +96,22 @@ async function revisionAt(prefix: Bytes, time: number): Promise<[revision: numbe
 }
 
 export function Moment({ prefix }: { prefix: Bytes }) {
-  const [text, setText] = useState("");
   const [warning, setWarning] = useState({ text: "", view: "" });
-  const warn = (text: string) => setWarning({ text, view: location.hash });
-  const choose = async (e: Event) => {
-    e.preventDefault();
-    const moment = parseMoment(text, new Date());
-    if (moment === undefined) return warn(t.noMoment);
-    try {
-      const [revision, doubt] = moment instanceof Date ? await revisionAt(prefix, moment.getTime()) : [moment, ""];
-      go("undo", { p: prefix, rev: String(revision) });
-      warn(doubt);
-    } catch (error) {
-      warn((error as Error).message);
-    }
-  };
+  const form = useForm("undo-moment", { moment: "" }, async (values) => {
+    setWarning({ text: "", view: "" });
+    const moment = parseMoment(values.moment, new Date());
+    if (moment === undefined) throw new Error(t.noMoment);
+    // A read changes nothing, whatever becomes of it.
+    const asRefusal = (e: unknown) => Promise.reject(new Error(explain(e)));
+    const [revision, text] =
+      moment instanceof Date ? await revisionAt(prefix, moment.getTime()).catch(asRefusal) : [moment, ""];
+    go("undo", { p: prefix, rev: String(revision) });
+    setWarning({ text, view: location.hash });
+  });
   return (
-    <form onSubmit={choose}>
+    <Form of={form}>
       <div class="bar">
-        <label class="grow">
-          {t.otherMoment}
-          <input value={text} placeholder="14:05, rev:812" onInput={(e) => setText(e.currentTarget.value)} />
-        </label>
+        <Field of={form} name="moment" label={t.otherMoment} placeholder="14:05, rev:812" />
         <button type="submit">{t.showMoment}</button>
       </div>
       {warning.text && warning.view === address("undo", route.value.params) && (
@@ -124,6 +119,6 @@ export function Moment({ prefix }: { prefix: Bytes }) {
           {warning.text}
         </p>
       )}
-    </form>
+    </Form>
   );
 }

@@ -1,8 +1,9 @@
 // Who changed the key, and from what? Two marked versions are compared; one can be written again.
-import { useState } from "preact/hooks";
-import { inspect, num } from "../api.ts";
-import { type Bytes, fromBase64, reveal, toBase64, toText } from "../bytes.ts";
-import { editing, report } from "../cluster.ts";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { num } from "../api.ts";
+import { type Bytes, fromBase64, reveal, toText } from "../bytes.ts";
+import { editing, mayWrite, report } from "../cluster.ts";
+import { useFollow } from "../follow.ts";
 import { count, size } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Dialog } from "../parts/dialog.tsx";
@@ -10,14 +11,13 @@ import { Scroll } from "../parts/scroll.tsx";
 import { Empty, Load, Time } from "../parts/small.tsx";
 import { inOrder, withCompacted } from "../past.ts";
 import { t } from "../texts/texts.ts";
-import type { HistoryPage, Version } from "../types.ts";
+import type { Version } from "../types.ts";
 import { Restore } from "../undo/key.tsx";
 import { Compare } from "./compare.tsx";
 import { difference } from "./difference.ts";
 import { detect, isKubernetes } from "./formats.ts";
 import { CompareObjects, Decoded, Diff } from "./object.tsx";
-
-const atOnce = 20;
+import { newestRevision, versionsIn, versionsOf } from "./versions.ts";
 
 /** describe tells the step from the older version in a few words. */
 function describe(now: Version, before: Version | undefined) {
@@ -34,17 +34,23 @@ function describe(now: Version, before: Version | undefined) {
 }
 
 export function History({ key_, changed }: { key_: Bytes; changed: () => void }) {
-  const [limit, setLimit] = useState(atOnce);
+  const pages = useRef(1);
   const [marked, setMarked] = useState<string[]>([]);
   const [comparing, setComparing] = useState(false);
   const [restoring, setRestoring] = useState<{ revision: number; until: number }>();
   const revision = num(report.value?.revision);
-  const found = useLoad(
-    (signal) => inspect<HistoryPage>("history", { key: toBase64(key_), limit, values: true }, signal),
-    [key_, limit],
-  );
+  const found = useLoad((signal) => versionsOf(key_, pages.current, signal), [key_]);
   // The local history can be long, so its versions come later.
-  const whole = useLoad(async (signal) => found.data && withCompacted(key_, found.data, limit, signal), [found.data]);
+  const whole = useLoad(
+    async (signal) => found.data && withCompacted(key_, found.data, versionsIn(pages.current), signal),
+    [key_],
+  );
+  useEffect(() => void whole.refresh(), [found.data]);
+  useFollow(async () => (await newestRevision(key_)) === found.data?.versions?.[0]?.revision || found.refresh());
+  const older = () => {
+    pages.current++;
+    found.refresh();
+  };
   const mark = (v: Version) => {
     const rest = marked.filter((r) => r !== v.revision);
     setMarked(rest.length < marked.length ? rest : [...rest.slice(-1), v.revision]);
@@ -106,7 +112,7 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
                           {v.reason && <q>{reveal(v.reason)}</q>}
                         </td>
                         <td>
-                          {editing.value && !v.deleted && i > 0 && (
+                          {editing.value && mayWrite(key_) && !v.deleted && i > 0 && (
                             <button type="button" class="link" onClick={() => restore(v, versions[i - 1])}>
                               {t.restore}
                             </button>
@@ -122,8 +128,11 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
               <button type="button" disabled={pair.length !== 2} onClick={() => setComparing(true)}>
                 {t.compareMarked}
               </button>
-              {page.more && limit < 100 && (
-                <button type="button" onClick={() => setLimit(100)}>
+              <button type="button" data-key="r" onClick={found.refresh}>
+                {t.refresh}
+              </button>
+              {page.more && (
+                <button type="button" onClick={older}>
                   {t.older}
                 </button>
               )}

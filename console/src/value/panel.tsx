@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { num } from "../api.ts";
 import { type Bytes, fromArray, shellQuote, show, toArray, toText } from "../bytes.ts";
-import { editing, leaderless, report } from "../cluster.ts";
+import { editing, leaderless, mayWrite, report } from "../cluster.ts";
 import { count, size } from "../format.ts";
 import { type Key, deleteKey, lookAt, putKey } from "../kv.ts";
 import { useLoad } from "../load.ts";
@@ -106,7 +106,7 @@ function Value({ k, changed, close, edit }: ValueProps) {
   const [chosen, setChosen] = useState<Format | undefined>();
   const [own, text] = useMemo(() => [detect(k.value, k.key), toText(k.value) !== undefined] as const, [k.value]);
   const format = chosen ?? own;
-  const maySee = editing.value;
+  const maySee = editing.value && mayWrite(k.key);
   const isEditable = hasDraft(k.key) || (k.modified > 0 && text && own !== "kubernetes");
   const editButton = maySee && isEditable && (
     <button type="button" data-key="e" onClick={() => edit({ of: k, chosen })}>

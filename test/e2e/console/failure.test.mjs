@@ -1,5 +1,6 @@
 // Members fail while somebody looks. This test ends two of three members, so it runs last.
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { after, test } from "node:test";
 import { browser, editing, leader, members, open, picture, pids, put } from "./browser.mjs";
 
@@ -56,4 +57,27 @@ test("without a majority, a key shows its value, marked as possibly old", async 
   await page.locator(".value", { hasText: "blue sky" }).waitFor();
   await page.getByRole("status").filter({ hasText: "This may be old." }).waitFor();
   await picture(page, "no-majority-value");
+});
+
+test("without a majority, each page and the sign-in say so, and point to the diagnosis", async () => {
+  const member = members[alive[0]];
+  const signIn = await open("keys", { member, certificate, signedIn: false });
+  const page = await open("access/users", { member, certificate });
+  await page.locator(".failure", { hasText: "The cluster has no quorum" }).waitFor();
+  assert.doesNotMatch(await page.locator("main").textContent(), /does not answer/);
+  await picture(page, "no-majority-users");
+  for (const name of ["Keys", "Undo", "Prefixes", "Live", "Services", "Locks", "Access", "Limits", "Audit"]) {
+    await page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name }).click();
+    await page.getByRole("heading", { name, level: 1 }).waitFor();
+    await page.getByRole("alert").filter({ hasText: "no quorum" }).getByRole("link").waitFor();
+  }
+  await page.getByRole("link", { name: "See the diagnosis" }).click();
+  await page.locator(".finding.severe").first().waitFor();
+
+  const [program, ...args] = (await signIn.getByText(/^cairn doctor /).textContent()).split(" ");
+  await picture(signIn, "no-majority-sign-in");
+  assert.equal(program, "cairn");
+  const own = ["cacert ca", "cert client", "key client-key"].map((o) => `--${o.replace(" ", `=${process.env.FILES}/`)}.pem`);
+  const { stdout } = spawnSync(process.env.SERVER.split(" ")[0], [...args, ...own, "--user=root:stone"], { encoding: "utf8" });
+  assert.match(stdout, /quorum|no leader/);
 });

@@ -26,6 +26,8 @@ const valueIs = async (key, value) => assert.equal(String((await get(key)).value
  *   sends   the request that makes the change
  *   saved   compares with the member
  *   after   cleans up
+ *   reads   is set if the form changes nothing, and stays
+ *   counts  is set for a long operation: jobs.test.mjs judges its lost answer
  */
 export const forms = {
   "sign-in": () => ({
@@ -142,6 +144,33 @@ export const forms = {
     },
     after: () => auth("role/delete", { role: id }),
   }),
+  subtree: (id) => ({
+    at: `keys?p=forms/from-${id}/`,
+    before: () => put(`forms/from-${id}/a`, "1"),
+    enter: (page) => choose(page, "Actions for these keys", "Copy to another prefix"),
+    fields: { "New prefix": `forms/to ${id}/` },
+    sends: "v3/kv/txn",
+    saved: () => valueIs(`forms/to ${id}/a`, "1"),
+    counts: true,
+  }),
+  restore: (id) => ({
+    at: `keys?k=forms/past-${id}&tab=history`,
+    before: () => put(`forms/past-${id}`, "good").then(() => put(`forms/past-${id}`, "bad")),
+    enter: (page) => press(page, "Restore"),
+    fields: {},
+    sends: "undo/apply",
+    async saved() {
+      await valueIs(`forms/past-${id}`, "good");
+      assert.equal((await get(`forms/past-${id}`)).version, "3");
+    },
+  }),
+  "undo-moment": () => ({
+    at: "undo?p=forms/",
+    fields: { "Or a time, or a revision": new Date().toLocaleString("sv-SE") },
+    sends: "inspect/revision",
+    saved: (page) => page.waitForURL(/rev=\d+/),
+    reads: true,
+  }),
   "add-member": (id) => {
     const [url] = process.env.SPARE.split(" ");
     const added = async () => (await call("v3/cluster/member/list")).members.filter((m) => m.peerURLs.includes(url));
@@ -163,9 +192,16 @@ export const forms = {
 export const filters = {
   "access-user": { at: "access?k=forms/seen", text: "onlooker", shows: "No role of this user allows it." },
   "access-key": { at: "access?user=onlooker", text: "forms/a b", shows: "role onlooker has read on forms/a b" },
+  "audit-user": { at: "audit", text: "nobody at all", shows: /^Nothing found/ },
+  "key-prefix": { at: "keys", text: "forms/no such", shows: "No key begins with forms/no such" },
+  separator: { at: "keys?p=filters/", text: "::", shows: /^a::$/ },
+  prefix: { at: "undo?p=nothing/", text: "filters/gone/", shows: "2 keys to bring back." },
+  "undo-filter": { at: "undo?p=filters/gone/", text: "gone/two", shows: "The filter leaves out 1 key." },
 };
 
 export async function prepareFilters() {
+  for (const key of ["a::1", "a::2", "gone/one", "gone/two"]) await put(`filters/${key}`, "x");
+  await call("v3/kv/deleterange", { key: base64("filters/gone/"), range_end: base64("filters/gone0") });
   await auth("role/add", { name: "onlooker" });
   await auth("role/grant", { name: "onlooker", perm: { key: base64("forms/a b") } });
   await auth("user/add", { name: "onlooker", password: "x" });

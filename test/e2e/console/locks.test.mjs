@@ -75,6 +75,40 @@ test("keys that fit an election and a service", async (t) => {
   assert.equal(await page.getByText("order.rpc").count(), 0);
 });
 
+test("a filter makes no instance the only one, and a reader is offered no change", async (t) => {
+  const { ID } = await call("v3/lease/grant", { TTL: 900 });
+  t.after(() => call("v3/lease/revoke", { ID }));
+  for (const Addr of ["10.0.1.1:80", "10.0.1.2:80"]) await put(`pools/mail/${Addr}`, JSON.stringify({ Addr }), ID);
+  await watch(t, "pools/mail/10.0.1.1:80/drained");
+  const page = await open("services?p=pools/mail/10.0.1.1");
+  await editing(page);
+  await page.getByRole("button", { name: "Drain" }).click();
+  assert.doesNotMatch(await page.getByRole("dialog").textContent(), /only instance/);
+
+  const auth = (path, body) => call(`v3/auth/${path}`, body);
+  await auth("role/add", { name: "looker" });
+  await auth("role/grant", { name: "looker", perm: { key: base64("pools/"), range_end: base64("pools0") } });
+  await auth("user/add", { name: "looker", password: "flint" });
+  await auth("user/grant", { user: "looker", role: "looker" });
+  t.after(() => Promise.all([auth("user/delete", { name: "looker" }), auth("role/delete", { role: "looker" })]));
+  const { token } = await auth("authenticate", { name: "looker", password: "flint" });
+  const before = `location.host && sessionStorage.setItem("cairn-token", "${token}")`;
+  const reader = await open("services", { signedIn: false, before });
+  await editing(reader);
+  const key = "keys?p=pools/&k=pools/mail/10.0.1.1:80";
+  for (const [view, shown] of [["services", "10.0.1.2"], ["live/leases", "pools/mail"], [key, "Addr"]]) {
+    await reader.evaluate((view) => (location.hash = `#/${view}`), view);
+    await reader.locator("main tr, .value", { hasText: shown }).first().waitFor();
+    const offered = await reader.locator("main button").allTextContents();
+    for (const menu of await reader.locator("main .menu").all()) {
+      await menu.getByRole("button").click();
+      offered.push(...(await menu.locator(".items button").allTextContents()));
+      await reader.keyboard.press("Escape");
+    }
+    assert.doesNotMatch(offered.join(), /Drain|End it|Edit|New key|Delete|Import|another prefix|Replace/, view);
+  }
+});
+
 test("an instance is drained and restored", async (t) => {
   const { ID } = await call("v3/lease/grant", { TTL: 900 });
   leases.add(ID);

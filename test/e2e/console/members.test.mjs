@@ -97,18 +97,30 @@ test("a learner is promoted", async () => {
   await page.getByRole("row", { name: /^m4 (Follower|Leader)/ }).waitFor();
 });
 
-test("a member is replaced, even if the page is loaded again in between", async () => {
+test("a member is replaced, even if the user leaves the page in between", async () => {
   const page = await overview();
   await choose(page, "m4", "Replace");
   await add(page, "m5", peer5);
   await picture(page, "member-steps");
   const leave = page.getByRole("button", { name: "Remove m4" });
   assert.equal(await leave.count(), 0, "the old member stays until the new one votes");
+  for (const name of ["Keys", "Overview"]) await page.getByRole("link", { name, exact: true }).click();
   await page.reload();
   await editing(page);
   await start(page, "m5", client5);
   await leave.press("Enter");
   await confirm(page, "Remove m4");
+  await are("m1 m2 m3 m5");
+});
+
+test("the member that serves the page leaves its removal to another one", async () => {
+  const page = await overview();
+  await choose(page, "m1", "Remove from the cluster");
+  const { ID } = (await list()).find((m) => m.name === "m1");
+  await page.getByText(`member remove ${BigInt(ID).toString(16)}`).waitFor();
+  await picture(page, "member-leaving");
+  await page.getByRole("link", { name: "Open the console of m2" }).click();
+  await page.waitForURL(`${members[1]}/ui/#/overview`);
   await are("m1 m2 m3 m5");
 });
 

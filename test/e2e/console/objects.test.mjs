@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, afterEach, test } from "node:test";
-import { base64, browser, call, confirm, editing, get, noErrors, open, picture, put } from "./browser.mjs";
+import { base64, browser, call, confirm, editing, get, members, noErrors, open, picture, put } from "./browser.mjs";
 
 afterEach(async () => {
   await noErrors();
@@ -29,7 +29,7 @@ test("a namespace gets the command that can pause the controllers", async () => 
   await remove("namespaces/shop");
   const page = await open("undo?p=/registry/");
   await page.locator(".runs [aria-current]", { hasText: /Namespace deleted.*shop.*and 1 more object/ }).waitFor();
-  await page.getByText(`cairn kube undo namespaces/shop --at rev:${header.revision}`).waitFor();
+  await page.getByText(`cairn kube undo --endpoints ${members[0]} namespaces/shop --at rev:${header.revision}`).waitFor();
   await page.getByText("No key is ticked.").waitFor();
   await picture(page, "undo-namespace");
   await page.getByLabel("Tick all").check();

@@ -16,7 +16,6 @@ async function remove(dir) {
 function paste(line) {
   const env = {
     CAIRN: process.env.SERVER.split(" ")[0],
-    ETCDCTL_ENDPOINTS: members[1],
     ETCDCTL_CACERT: `${process.env.FILES}/ca.pem`,
     ETCDCTL_USER: "root:stone",
   };
