@@ -1,6 +1,7 @@
 // Changes a value: the difference first, then a save that happens only if nobody was faster.
 import { signal } from "@preact/signals";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { CallError } from "../api.ts";
 import { type Bytes, fromText, show, toText } from "../bytes.ts";
 import { count } from "../format.ts";
 import { type Key, putKey } from "../kv.ts";
@@ -13,14 +14,21 @@ import { type Format, formatOfChange } from "./formats.ts";
 import { joinLines, type Lines, splitLines } from "./lineends.ts";
 import { maySave } from "./verdict.tsx";
 
+interface Draft {
+  seen: Key;
+  lines: Lines;
+  /** The values of saves that got no answer. The user may close the editor to look, and try again later. */
+  own: Bytes[];
+}
+
 /** Drafts stay in this tab until they are saved or dropped. */
-const drafts = signal(new Map<Bytes, { seen: Key; lines: Lines }>());
+const drafts = signal(new Map<Bytes, Draft>());
 export const hasDraft = (key: Bytes) => drafts.value.has(key);
 
-function keepDraft(seen: Key, lines: Lines | undefined): void {
+function keepDraft(key: Bytes, draft: Draft | undefined): void {
   const next = new Map(drafts.peek());
-  if (lines) next.set(seen.key, { seen, lines });
-  else next.delete(seen.key);
+  if (draft) next.set(key, draft);
+  else next.delete(key);
   drafts.value = next;
 }
 
@@ -45,29 +53,35 @@ interface EditProps {
 }
 
 export function Edit({ of, chosen, onClose, onSaved }: EditProps) {
-  const [first] = useState(() => drafts.peek().get(of.key) ?? { seen: of, lines: splitLines(toText(of.value)!) });
+  const [first] = useState<Draft>(
+    () => drafts.peek().get(of.key) ?? { seen: of, lines: splitLines(toText(of.value)!), own: [] },
+  );
+  const { own } = first;
   const [seen, setSeen] = useState(first.seen);
   const [faster, setFaster] = useState<Key | undefined>();
   const before = useMemo(() => splitLines(toText(seen.value) ?? ""), [seen]);
   const formatOf = useMemo(() => formatOfChange(of.key, first.seen.value, chosen), []);
   const colours = useMemo(() => formatOf(first.lines.text), []);
 
-  const form = useForm("edit", first.lines, async (lines, unanswered) => {
+  const form = useForm("edit", first.lines, async (lines) => {
     const text = joinLines(lines);
     const value = fromText(text);
     if (faster) return;
-    if (seen.modified > 0 && value === seen.value && unanswered.length === 0) return tell(t.nothingChanged);
+    if (seen.modified > 0 && value === seen.value && own.length === 0) return tell(t.nothingChanged);
     if (!(await maySave(text, formatOf(text)))) return;
-    const own = unanswered.map((earlier) => fromText(joinLines(earlier)));
-    const outcome = await putKey(seen, value, own);
+    const outcome = await putKey(seen, value, own).catch((e: CallError) => {
+      if (e.unanswered) own.push(value);
+      throw e;
+    });
     if (outcome.now) return setFaster(outcome.now);
-    keepDraft(seen, undefined);
+    keepDraft(of.key, undefined);
     tellSaved(seen, outcome.revision, onSaved);
     onClose();
   });
   useLayoutEffect(() => {
     const { text, ends } = form.values;
-    keepDraft(seen, seen.modified > 0 && text === before.text && ends === before.ends ? undefined : form.values);
+    const isAsSeen = seen.modified > 0 && text === before.text && ends === before.ends;
+    keepDraft(of.key, isAsSeen ? undefined : { seen, lines: form.values, own });
   }, [form.values, seen]);
 
   const submit = useRef(form.submit);
@@ -83,7 +97,7 @@ export function Edit({ of, chosen, onClose, onSaved }: EditProps) {
   }, []);
 
   const drop = () => {
-    keepDraft(seen, undefined);
+    keepDraft(of.key, undefined);
     onSaved();
     onClose();
   };

@@ -132,6 +132,9 @@ test("a save after a lost answer and more typing blames nobody", async () => {
   await page.route("**/v3/kv/txn", (route) => route.fetch().then(() => route.abort()), { times: 1 });
   await save(page);
   await page.getByText("The change may have been made").waitFor();
+  await page.keyboard.press("Escape"); // to see what the key has now
+  await page.locator(".value", { hasText: "two" }).waitFor();
+  await press(page, "Edit the draft");
   await paste(page, "one");
   await save(page);
   await isClosed(page);
