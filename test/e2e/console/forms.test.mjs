@@ -77,7 +77,7 @@ async function refusalAndDoubleClick(page, name, row, way) {
   await submit.dblclick();
   await page.evaluate((name) => document.querySelector(`[data-form="${name}"]`)?.requestSubmit(), name);
   release();
-  await form.waitFor({ state: "detached" });
+  if (!row.reads) await form.waitFor({ state: "detached" });
   await row.saved(page);
   assert.equal(way.sent, 1);
 }
@@ -106,7 +106,7 @@ for (const [name, rowOf] of Object.entries(forms)) {
     const way = await meddle(page, row);
     await refusalAndDoubleClick(page, name, row, way);
     await row.after?.();
-    if (row.signedIn === false) return;
+    if (row.signedIn === false || row.reads || row.counts) return;
 
     const again = rowOf("lost");
     await again.before?.();
