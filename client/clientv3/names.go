@@ -526,11 +526,6 @@ func WithLog(lg *slog.Logger) Option {
 	return client.WithLog(lg)
 }
 
-// WithLogger calls client.WithLogger.
-func WithLogger(lg *slog.Logger) Option {
-	return client.WithLogger(lg)
-}
-
 // WithMaxCreateRev calls client.WithMaxCreateRev.
 func WithMaxCreateRev(rev int64) OpOption {
 	return client.WithMaxCreateRev(rev)

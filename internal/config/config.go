@@ -227,15 +227,6 @@ type Config struct {
 	// Proxy is for StartProxy.
 	Proxy ProxyConfig
 
-	// FeatureGates is a value of --feature-gates. Validate applies it.
-	//
-	// Deprecated: call SetFeatures.
-	FeatureGates string
-	// KeepEntries replaces SnapshotCatchupEntries, unless it is 0.
-	//
-	// Deprecated: set SnapshotCatchupEntries.
-	KeepEntries uint64
-
 	replaced []string // a warning for each value that Validate has replaced
 	env      Env
 

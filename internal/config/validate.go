@@ -47,9 +47,6 @@ const (
 // and no connection. Start calls it. Its errors name flags, and many are those of etcd, which
 // scripts match.
 func (c *Config) Validate() error {
-	if err := c.applyDeprecated(); err != nil {
-		return err
-	}
 	c.adjust()
 	_, compaction := c.Retention()
 	return cmp.Or(c.checkURLs(), c.checkElections(), c.checkFirstMembers(), c.CheckTLS(),

@@ -68,11 +68,6 @@ type Discovery struct {
 	User string
 	// Password is the password of User.
 	Password string
-
-	// KeepaliveWait replaces KeepaliveTimeout, unless it is 0.
-	//
-	// Deprecated: set KeepaliveTimeout.
-	KeepaliveWait time.Duration
 }
 
 // discover replaces InitialCluster and Token by the result of Discovery, if Discovery is used.
