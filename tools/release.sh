@@ -69,6 +69,7 @@ step "fixtures and records"
 sed -i "/^\t{\"$last\", /a\\\\t{\"$version\", \"${commit:0:8}\"}," $list
 make fixtures records COMMIT="$commit"
 set_version "$next"
+sed -i "s/^const Previous = .*/const Previous = \"$version\"/" internal/base/buildinfo/buildinfo.go
 sed -i "s/^## $version\$/## Unreleased\n\n&\n\nCommit ${commit:0:8}./" CHANGELOG.md
 git add --all
 git commit --quiet --message "release: add the fixtures of $version, and begin $next"

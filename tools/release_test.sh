@@ -102,6 +102,7 @@ GNUMAKEFLAGS=--ignore-errors attempt promises ''
 CI='' GOFLAGS=-run=none attempt none ''
 expect "the released version" '0.2.0 v0.2.0 "0.2.0"' "$(versions_at v0.2.0)"
 expect "the next version" '0.3.0-dev v0.3.0-dev "0.3.0-dev"' "$(versions_at HEAD)"
+expect "the previous release" 'const Previous = "0.2.0"' "$(git grep -h '^const Previous' HEAD)"
 expect "the tagged commit" "release: 0.2.0" "$(git log -1 --format=%s v0.2.0)"
 expect "the parent of the branch" "$(git rev-parse 'v0.2.0^{}')" "$(git rev-parse HEAD^)"
 expect "the number of working trees" 1 "$(git worktree list | wc -l)"

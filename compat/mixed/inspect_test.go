@@ -8,55 +8,40 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
-	"github.com/cairn-kv/cairn/compat/process"
-	"github.com/cairn-kv/cairn/test/release"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// TestAMemberThatCannotNameItsWatchersProvesNothing: neither an etcd nor 0.8.0 knows the question
-// keywatches.
+// TestAMemberThatCannotNameItsWatchersProvesNothing: an etcd does not know the question keywatches.
 func TestAMemberThatCannotNameItsWatchersProvesNothing(t *testing.T) {
-	path, err := release.Build("0.8.0")
+	t.Parallel()
+	x := start(t, cairnProgram, etcdProgram, cairnProgram)
+	const leader, instance = "election/ff", "rpc/255"
+	_, err := pb.NewLeaseClient(x.conns[0]).LeaseGrant(x.ctx(),
+		&pb.LeaseGrantRequest{ID: 255, TTL: 3600})
 	check(t, err)
-	released := process.Program{Kind: process.Cairn, Path: path}
-	for name, c := range map[string]struct {
-		other    process.Program
-		watchers string
-	}{
-		"etcd":  {etcdProgram, "m0 BEGAN_LATER; missing [m1]"},
-		"0.8.0": {released, "m0 BEGAN_LATER; m1 UNKNOWN; missing []"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			x := start(t, cairnProgram, c.other, cairnProgram)
-			const leader, instance = "election/ff", "rpc/255"
-			_, err := pb.NewLeaseClient(x.conns[0]).LeaseGrant(x.ctx(),
-				&pb.LeaseGrantRequest{ID: 255, TTL: 3600})
-			check(t, err)
-			for _, key := range []string{leader, instance} {
-				_, err = pb.NewKVClient(x.conns[0]).Put(x.ctx(),
-					&pb.PutRequest{Key: []byte(key), Value: []byte("10.0.0.7:80"), Lease: 255})
-				check(t, err)
-			}
-
-			x.watchKey(1, leader)
-			x.watchKey(1, instance, pb.WatchCreateRequest_NOPUT)
-			require.Equal(t, "locks: election? rpc? services: election? rpc?", x.groups(0))
-
-			// What one member knows counts, whatever the others know.
-			x.watchKey(0, leader)
-			x.watchKey(0, instance, pb.WatchCreateRequest_NOPUT)
-			testtime.Until(t, "an election and a service", func() bool {
-				return x.groups(2) == "locks: election services: rpc"
-			})
-			testtime.UntilNoError(t, c.watchers, func() error {
-				if got := x.watchers(0, leader); got != c.watchers {
-					return fmt.Errorf("got %s", got)
-				}
-				return nil
-			})
-		})
+	for _, key := range []string{leader, instance} {
+		_, err = pb.NewKVClient(x.conns[0]).Put(x.ctx(),
+			&pb.PutRequest{Key: []byte(key), Value: []byte("10.0.0.7:80"), Lease: 255})
+		check(t, err)
 	}
+
+	x.watchKey(1, leader)
+	x.watchKey(1, instance, pb.WatchCreateRequest_NOPUT)
+	require.Equal(t, "locks: election? rpc? services: election? rpc?", x.groups(0))
+
+	// What one member knows counts, whatever the others know.
+	x.watchKey(0, leader)
+	x.watchKey(0, instance, pb.WatchCreateRequest_NOPUT)
+	testtime.Until(t, "an election and a service", func() bool {
+		return x.groups(2) == "locks: election services: rpc"
+	})
+	const watchers = "m0 BEGAN_LATER; missing [m1]"
+	testtime.UntilNoError(t, watchers, func() error {
+		if got := x.watchers(0, leader); got != watchers {
+			return fmt.Errorf("got %s", got)
+		}
+		return nil
+	})
 }
 
 // watchKey leaves a watcher of a key at a member.

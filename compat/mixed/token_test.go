@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/compat/process"
-	"github.com/cairn-kv/cairn/test/release"
 )
 
 // withUsers starts a cluster with authentication, whose leader is the first member.
@@ -110,27 +109,4 @@ func TestWithoutEtcdALoginHasOneToken(t *testing.T) {
 	x := withUsers(t, cairnProgram, cairnProgram)
 	x.accepts(0, 1)
 	x.refuses(shifted(t, x.logIn(0), -1), 1)
-}
-
-func TestTokensBesideAnOldCairn(t *testing.T) {
-	t.Parallel()
-	path, err := release.Build("0.4.0")
-	check(t, err)
-	old := process.Program{Kind: process.Cairn, Path: path}
-	for _, third := range []process.Program{old, etcdProgram} {
-		x := begin(t, nil, cheapPasswords, cairnProgram, old, third)
-		// Two new cairns could bootstrap before the old one connects, and would then refuse it.
-		// So the second one comes by an upgrade.
-		if third == old {
-			x.settle()
-			check(t, x.members[2].Stop())
-			x.members[2].Program = cairnProgram
-			check(t, x.members[2].Start(x.ctx()))
-			x.reconnect(2)
-		}
-		enableUsers(t, x)
-		x.accepts(0, 1)
-		x.accepts(1, 0)
-		x.accepts(2, 0)
-	}
 }

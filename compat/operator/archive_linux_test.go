@@ -12,17 +12,17 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// Until the upgrade is finished, 0.3.0 reads and continues the timeline.
-func TestArchiveOutlastsARollback(t *testing.T) {
+// Until the upgrade is finished, a timeline keeps the format 1 of 0.3.0.
+func TestATimelineOfFormat1GoesOn(t *testing.T) {
 	t.Parallel()
-	old, store := released(t, "6b716841"), t.TempDir()
+	old, store := released(t, level2Release), t.TempDir()
 	m := process.NewMember(t, "m", "--archive", store, "--archive-key-file", "none")
 	run := func(program string, args ...string) string {
 		out, err := exec.Command(program, args...).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}
-	for i, program := range []string{old, process.Binary, old, process.Binary} {
+	for i, program := range []string{old, old, process.Binary, process.Binary} {
 		m.Program = program
 		if program == old {
 			m.Start()
@@ -35,7 +35,6 @@ func TestArchiveOutlastsARollback(t *testing.T) {
 		})
 		run(program, "put", "k", fmt.Sprint(i), "--endpoints", m.URL())
 		m.Stop()
-		require.NoDirExists(t, filepath.Join(m.Dir, "member/history"), "0.3.0 would never delete it")
 		for _, reader := range []string{old, process.Binary} {
 			require.Contains(t, run(reader, "archive", "verify", store), fmt.Sprint("(rev:", i+2))
 		}

@@ -48,6 +48,8 @@ func released(t *testing.T, commit string) string {
 	return program
 }
 
+func previousRelease(t *testing.T) string { return released(t, release.Previous) }
+
 // launch starts a member as its unit file would. The program under test compares its data often.
 func (c cluster) launch(m *process.Member, state string) {
 	flags := []string{"--initial-cluster", c.Initial(), "--initial-cluster-state", state}

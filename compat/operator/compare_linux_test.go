@@ -3,7 +3,6 @@ package operator
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -15,13 +14,12 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// 0.7.0 has no digest of the keyspace, and asks for the hash of each compaction.
-func TestComparisonsBeside070AccuseOnlyTheDamagedMember(t *testing.T) {
+func TestComparisonsBesideThePreviousReleaseAccuseOnlyTheDamagedMember(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3, "--compact-hash-check-time", "1s", "--corrupt-check-time", "1s")
 	old, odd := g.Members[0], g.Members[1]
 	old.Stop()
-	old.Program = released(t, "ee61aafc")
+	old.Program = previousRelease(t)
 	old.Start()
 	c := g.Connect(old)
 	alarms := func() (ids []uint64) {
@@ -61,22 +59,4 @@ func TestComparisonsBeside070AccuseOnlyTheDamagedMember(t *testing.T) {
 		return err == nil
 	})
 	require.Equal(t, []uint64{id}, alarms())
-
-	// 0.7.0 ignores the file. After its heal, a majority confirms the data to the next start.
-	current := odd.Program
-	odd.Stop()
-	odd.Program = old.Program
-	odd.Launch()
-	testtime.UntilNoError(t, "the heal", func() error {
-		return exec.Command(old.Program, "member", "heal", "--endpoints", odd.URL()).Run()
-	})
-	odd.Stop()
-	odd.Program = current
-	odd.Launch()
-	testtime.Until(t, "the end of the quarantine", func() bool {
-		_, err := os.Stat(filepath.Join(odd.Dir, "member", "quarantine"))
-		return os.IsNotExist(err)
-	})
-	g.Agree()
-	require.Empty(t, alarms())
 }

@@ -66,21 +66,17 @@ func (c cluster) entriesOf(renewals int, id client.LeaseID) int {
 	return index() - before
 }
 
-// Release 0.4.0 counts from the last renewal in the log, and it can come back until the finish.
+// A cluster below level 4 counts from the last renewal in the log.
 func TestRenewalsAreLoggedUntilTheUpgradeIsFinished(t *testing.T) {
 	t.Parallel()
-	previous := released(t, level3Release)
-	c := newCluster(t, previous, func(*process.Member) {})
+	c := newCluster(t, released(t, level3Release), func(*process.Member) {})
 	c.Stop() // the writers, because they would make entries
-	a, b, old := c.Members[0], c.Members[1], c.Members[2]
+	a, b := c.Members[0], c.Members[1]
 	lease, err := c.clients[a].Grant(testtime.Context(t), longTTL)
 	require.NoError(t, err)
 	const renewals = 50
 
-	c.upgrade(a)
-	c.upgrade(b)
-	c.handOver(lease.ID, a, old)
-	c.upgrade(old)
+	c.upgradeAtOnce()
 	require.GreaterOrEqual(t, c.entriesOf(renewals, lease.ID), renewals)
 
 	betweenElections(t, 0, "upgrade", "finish", "--endpoints", a.URL())

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -13,8 +12,8 @@ import (
 )
 
 // archivedGroup starts three members of a program, and waits for the first base of their archive.
-func archivedGroup(t *testing.T, program string) (g *process.Group, store string) {
-	g, store = &process.Group{T: t}, t.TempDir()
+func archivedGroup(t *testing.T, program string) *process.Group {
+	g, store := &process.Group{T: t}, t.TempDir()
 	for _, name := range []string{"a", "b", "c"} {
 		m := process.NewMember(t, name, "--archive", store, "--archive-key-file", "none")
 		m.Program = program
@@ -26,46 +25,19 @@ func archivedGroup(t *testing.T, program string) (g *process.Group, store string
 		bases, _ := filepath.Glob(store + "/*/base/*/done")
 		return len(bases) > 0
 	})
-	return g, store
+	return g
 }
 
-// The upgraded member asks the others about a promotion, and 0.5.0 knows nothing of that question.
+// The upgraded member asks the others about a promotion.
 func TestAnUpgradeNeedsNoArchive(t *testing.T) {
 	t.Parallel()
-	g, _ := archivedGroup(t, released(t, "0.5.0"))
+	g := archivedGroup(t, previousRelease(t))
 	unreadable := filepath.Join(t.TempDir(), "loop")
 	require.NoError(t, os.Symlink(unreadable, unreadable)) // also root cannot read a loop
 	for _, m := range g.Members {
 		m.Stop()
 		m.Program = ""
 		m.Start("--archive", unreadable)
-		require.Contains(t, betweenElections(t, 0, "get", "k", "--endpoints", m.URL()), "kept")
-	}
-}
-
-// A member that waits sends fields that 0.5.0 does not know. It must store nothing of that kind.
-func TestAWaitForAPromotionKeepsTheRollback(t *testing.T) {
-	t.Parallel()
-	previous := released(t, "0.5.0")
-	g, store := archivedGroup(t, previous)
-	for _, m := range g.Members {
-		m.Kill()
-	}
-	run(t, previous, "archive", "promote", "--force", "--archive", store,
-		"--archive-key-file", "none")
-	for _, m := range g.Members {
-		m.Program = ""
-		m.Launch()
-	}
-	for _, m := range g.Members {
-		awaitReport(t, m, "doctor", "members of this cluster wait after their start")
-		out, _ := exec.Command(previous, "doctor", "--endpoints", m.URL()).CombinedOutput()
-		require.Contains(t, string(out), m.URL()+": "+m.Name+" (")
-	}
-	for _, m := range g.Members {
-		m.Stop()
-		m.Program = previous
-		m.Start()
 		require.Contains(t, betweenElections(t, 0, "get", "k", "--endpoints", m.URL()), "kept")
 	}
 }

@@ -32,8 +32,7 @@ func peerHash(t *testing.T, m *process.Member, rev int64, compacted string) uint
 	return body.Hash
 }
 
-// 0.6.0 leaves the record of a raised revision out of its hash. It would raise CORRUPT for a member
-// that told it etcd's hash.
+// 0.9.0 leaves the record of a raised revision out of the hash that it tells a cairn.
 func TestAnUpgradeAfterARaisedRevisionFindsEqualData(t *testing.T) {
 	t.Parallel()
 	source := process.StartSingle(t)
@@ -43,7 +42,7 @@ func TestAnUpgradeAfterARaisedRevisionFindsEqualData(t *testing.T) {
 	run(t, process.Binary, "ctl", "snapshot", "save", backup, "--endpoints", source.URL())
 
 	old, upgraded := process.NewMember(t, "old"), process.NewMember(t, "upgraded")
-	old.Program = released(t, "fdaa14e8")
+	old.Program = released(t, "0.9.0")
 	g := &process.Group{T: t, Members: []*process.Member{old, upgraded}}
 	for _, m := range g.Members {
 		require.NoError(t, os.RemoveAll(m.Dir))
@@ -66,4 +65,12 @@ func TestAnUpgradeAfterARaisedRevisionFindsEqualData(t *testing.T) {
 	require.Equal(t, peerHash(t, old, rev, compacted), forCairns)
 	require.NotEqual(t, forClients.Hash, forCairns)
 	require.Equal(t, forClients.Hash, peerHash(t, upgraded, rev, ""), "for an etcd")
+
+	old.Stop()
+	old.Program = ""
+	old.Start()
+	testtime.Until(t, "etcd's hash among the upgraded members", func() bool {
+		return peerHash(t, upgraded, rev, compacted) == forClients.Hash &&
+			peerHash(t, old, rev, compacted) == forClients.Hash
+	})
 }

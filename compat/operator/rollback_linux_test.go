@@ -18,17 +18,6 @@ import (
 // These are the last releases with the protocol levels 2 and 3.
 const level2Release, level3Release = "0.3.0", "0.4.0"
 
-// eachLevel runs a test for both of them.
-func eachLevel(t *testing.T, test func(t *testing.T, version string)) {
-	t.Parallel()
-	for _, version := range []string{level2Release, level3Release} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			test(t, version)
-		})
-	}
-}
-
 // report returns the output of a command whose exit code tells the state of the cluster.
 func report(m *process.Member, args ...string) string {
 	args = append(args, "--endpoints", m.URL())
@@ -71,10 +60,9 @@ func betweenElections(t *testing.T, code int, args ...string) string {
 	return string(out)
 }
 
-func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) { eachLevel(t, rollBackUntilTheFinish) }
-
-func rollBackUntilTheFinish(t *testing.T, version string) {
-	previous := released(t, version)
+func TestRollback(t *testing.T) {
+	t.Parallel()
+	previous := previousRelease(t)
 	c := newCluster(t, previous, func(m *process.Member) {
 		m.Flags = append(m.Flags, "--snapshot-catchup-entries", "5") // snapshots travel, too
 	})
@@ -93,41 +81,55 @@ func rollBackUntilTheFinish(t *testing.T, version string) {
 			c.writeEverywhere()
 		}
 	}
-	roll("", first)
-	require.Contains(t, betweenElections(t, 1, "upgrade", "finish", "--endpoints", first.URL()),
-		"upgrade the older one first")
-	roll("", c.Others(first)...)
+	roll("", c.Members...)
+	run(t, process.Binary, "member", "heal", "--endpoints", first.URL())
+	roll(previous, c.Members...)
+	roll("", c.Members...)
+
+	// Both releases have the same format.
+	require.Contains(t, betweenElections(t, 0, "upgrade", "finish", "--endpoints", first.URL()),
+		"already")
+	roll(previous, first)
+	c.finish(c.Group)
+}
+
+func TestANewFormatWaitsForTheFinish(t *testing.T) {
+	for _, version := range []string{level2Release, level3Release} {
+		t.Run(version, func(t *testing.T) { fromRelease(t, version, raiseFormat) })
+	}
+}
+
+func raiseFormat(c cluster) {
+	t, first := c.t, c.Members[0]
+	old := first.Program
+	c.upgradeAtOnce()
 	awaitReport(t, first, "doctor", "the upgrade is not finished")
 	run(t, process.Binary, "member", "heal", "--endpoints", first.URL())
 	saved, err := filepath.Glob(filepath.Join(first.Dir, "before-heal-*.db"))
 	require.NoError(t, err)
-	if version == level2Release {
+	if old == released(t, level2Release) {
 		require.Len(t, saved, 1, "nobody knows yet whether the source continues the old data")
 		run(t, process.Binary, "restore", saved[0], "--data-dir", filepath.Join(t.TempDir(), "old"))
 	}
-	roll(previous, c.Members...)
-	roll("", c.Members...)
 
 	finish := advised(t, awaitReport(t, first, "status", "not finished"), "upgrade finish")
 	require.Contains(t, betweenElections(t, 0, finish...), "cannot join any more")
 	require.Contains(t, betweenElections(t, 0, finish...), "already")
-	require.NotContains(t, report(first, "status")+report(first, "doctor"), "not finished")
 	c.writeEverywhere()
 
 	first.Kill()
-	first.Program = previous
+	first.Program = old
 	before := checksums(t, first.Dir)
 	require.Contains(t, first.Refusal(), "has format 4")
 	require.Equal(t, before, checksums(t, first.Dir))
-	roll("", first)
-	c.finish(c.Group)
+	first.Program = ""
+	c.launch(first, "new")
 }
 
 // After "upgrade finish", a backup leads back. The next upgrade has a rollback again.
-func TestRollbackThroughABackup(t *testing.T) { eachLevel(t, rollBackThroughABackup) }
-
-func rollBackThroughABackup(t *testing.T, version string) {
-	previous, m := released(t, version), process.StartSingle(t)
+func TestRollbackThroughABackup(t *testing.T) {
+	t.Parallel()
+	previous, m := previousRelease(t), process.StartSingle(t)
 	require.NotContains(t, awaitReport(t, m, "status", "LEADER"), "not finished")
 	backup := filepath.Join(t.TempDir(), "backup.db")
 	run(t, process.Binary, "put", "colour", "green", "--endpoints", m.URL())
@@ -148,9 +150,7 @@ func TestUnfinishedClusterRefusesALearnerThatWouldSplitIt(t *testing.T) {
 	c := newCluster(t, released(t, level2Release), func(*process.Member) {})
 	last := c.Members[2]
 	last.Flags = append(last.Flags, "--max-learners", "2")
-	for _, m := range c.Members {
-		c.upgrade(m)
-	}
+	c.upgradeAtOnce()
 	for _, want := range []string{"added", "too many learner"} {
 		require.Contains(t, report(last, "member", "add", "d", "--learner", "--peer-urls",
 			"http://"+process.FreeAddr(t)), want)

@@ -24,7 +24,6 @@ import (
 
 	etcds "github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/test/process"
-	"github.com/cairn-kv/cairn/test/release"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -44,10 +43,7 @@ func TestOperatorRounds(t *testing.T) {
 	}
 	etcd, _, err := etcds.Build()
 	require.NoError(t, err)
-	programs := []string{"", etcd.Path}
-	for _, commit := range slices.Backward(release.Commits) { // a short run gets the newest ones
-		programs = append(programs, released(t, commit))
-	}
+	programs := []string{"", etcd.Path, previousRelease(t)}
 	for n := range (*rounds + roundsPerCluster - 1) / roundsPerCluster {
 		seed := *firstSeed + uint64(n)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

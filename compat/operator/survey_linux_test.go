@@ -12,24 +12,11 @@ import (
 	"github.com/cairn-kv/cairn/test/process"
 )
 
-func TestASpareOfAnOlderLevelIsNamed(t *testing.T) {
-	t.Parallel()
-	g := process.NewGroup(t, 1, "--autopilot")
-	m := g.Members[0]
-	spare := process.NewMember(t, "s", "--autopilot", "--initial-cluster", g.Initial())
-	spare.Program = released(t, level3Release)
-	spare.Launch()
-	const named = "the spare s runs an older release"
-	awaitReport(t, m, "doctor", "SEVERE  cluster: "+named)
-	awaitReport(t, m, "status", named)
-	require.Contains(t, betweenElections(t, 0, "upgrade", "finish", "--endpoints", m.URL()), named)
-}
-
-// The command of today recovers a member of 0.5.0, and that release opens the files of a member
-// that has stored its removal.
+// The command of today recovers a member of the previous release, and that release opens the files
+// of a member that has stored its removal.
 func TestAStoredRemovalKeepsTheRollback(t *testing.T) {
 	t.Parallel()
-	previous := released(t, "0.5.0")
+	previous := previousRelease(t)
 	survivor, removed := process.NewMember(t, "a"), process.NewMember(t, "b")
 	survivor.Program = previous
 	g := &process.Group{T: t, Members: []*process.Member{survivor, removed}}
@@ -53,7 +40,6 @@ func TestAStoredRemovalKeepsTheRollback(t *testing.T) {
 	removed.Start("--force-new-cluster")
 	removed.Stop()
 	marker := filepath.Join(removed.Dir, "member", "removed")
-	require.FileExists(t, marker)
 	removed.Program = ""
 	removed.Start()
 	require.Contains(t, report(removed, "get", "k"), "kept")

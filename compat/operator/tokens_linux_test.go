@@ -14,15 +14,13 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// A JWT has the claim "cairn", which 0.5.0 does not know. A program keeps its token through an
-// upgrade and a rollback.
 func TestAJWTOutlastsAnUpgradeAndARollback(t *testing.T) {
 	t.Parallel()
 	key := filepath.Join(t.TempDir(), "key")
 	require.NoError(t, os.WriteFile(key, []byte("0123456789abcdef0123456789abcdef"), 0o600))
 	flags := []string{"--auth-token", "jwt,sign-method=HS256,ttl=1h,priv-key=" + key}
 	m := process.NewMember(t, "a", flags...)
-	previous := released(t, "0.5.0")
+	previous := previousRelease(t)
 	m.Program = previous
 	m.Start()
 	run(t, previous, "user", "add", "root:secret", "--endpoints", m.URL())

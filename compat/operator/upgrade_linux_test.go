@@ -6,26 +6,31 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/release"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-func eachRelease(t *testing.T, test func(*testing.T, cluster), flags ...string) {
-	for _, commit := range release.Commits {
-		t.Run(commit, func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, released(t, commit), func(m *process.Member) {
-				m.Flags = append(m.Flags, flags...)
-			})
-			c.writeEverywhere()
-			c.awaitFounded()
-			test(t, c)
-			c.finish(c.Group)
-		})
+// fromRelease runs a test on a cluster of a release, and then compares its members.
+func fromRelease(t *testing.T, version string, test func(cluster), flags ...string) {
+	t.Parallel()
+	c := newCluster(t, released(t, version), func(m *process.Member) {
+		m.Flags = append(m.Flags, flags...)
+	})
+	c.writeEverywhere()
+	c.awaitFounded()
+	test(c)
+	c.finish(c.Group)
+}
+
+func eachRelease(t *testing.T, all []release.Release, test func(cluster)) {
+	for _, r := range all {
+		t.Run(r.Version, func(t *testing.T) { fromRelease(t, r.Version, test) })
 	}
 }
 
@@ -62,9 +67,63 @@ func (c cluster) upgrade(m *process.Member) {
 	c.awaitWhole(m)
 }
 
+// upgradeAtOnce stops all members, and starts the program under test.
+func (c cluster) upgradeAtOnce() {
+	for _, m := range c.Members {
+		m.Stop()
+	}
+	for _, m := range c.Members {
+		m.Program = ""
+		c.launch(m, "new")
+	}
+	for _, m := range c.Members {
+		c.awaitWhole(m)
+	}
+}
+
+func TestUpgradeWithAFullStop(t *testing.T) {
+	eachRelease(t, release.All, func(c cluster) {
+		first := c.Members[0]
+		c.upgradeAtOnce()
+		c.writeEverywhere()
+		betweenElections(c.t, 0, "upgrade", "finish", "--endpoints", first.URL())
+		require.NotContains(c.t, report(first, "status")+report(first, "doctor"), "not finished")
+	})
+}
+
+// The others go on, and the refused member can take the step that its log names.
+func TestARollingUpgradeFromAnOlderReleaseIsRefused(t *testing.T) {
+	const step = "go through " + release.Previous + ", or stop all members"
+	eachRelease(t, release.All[:len(release.All)-1], func(c cluster) {
+		m, others := c.Members[0], c.Members[1:]
+		m.Stop()
+		m.Program = ""
+		c.launch(m, "new")
+		testtime.Until(c.t, "the refusal", func() bool {
+			m.Alive()
+			return strings.Contains(m.Printed(), step)
+		})
+		for _, other := range others {
+			c.succeed(other, allWrites...)
+		}
+		out, err := exec.Command(process.Binary, "put", "k", "v", "--command-timeout", "2s",
+			"--endpoints", m.URL()).CombinedOutput()
+		require.Error(c.t, err, "%s", out)
+
+		for _, program := range []string{previousRelease(c.t), ""} {
+			for _, m := range c.Members {
+				m.Stop()
+				m.Program = program
+				c.launch(m, "new")
+				c.awaitWhole(m)
+			}
+		}
+	})
+}
+
 // At each step, an upgraded member leads, and then one that is not upgraded.
 func TestUpgradeMemberByMember(t *testing.T) {
-	eachRelease(t, func(t *testing.T, c cluster) {
+	fromRelease(t, release.Previous, func(c cluster) {
 		last := c.Members[2]
 		for _, m := range c.Members {
 			c.upgrade(m)
@@ -88,7 +147,7 @@ func TestUpgradeMemberByMember(t *testing.T) {
 func TestOldMemberReturns(t *testing.T) {
 	for name, entries := range map[string]string{"log": "5000", "snapshot": "1"} {
 		t.Run(name, func(t *testing.T) {
-			eachRelease(t, func(_ *testing.T, c cluster) {
+			fromRelease(t, release.Previous, func(c cluster) {
 				old := c.Members[2]
 				old.Stop()
 				for _, m := range c.Others(old) {
@@ -106,7 +165,7 @@ func TestOldMemberReturns(t *testing.T) {
 
 // Changes of the members take the same indexes of the v2 API on all members.
 func TestUpgradeByReplacement(t *testing.T) {
-	eachRelease(t, func(_ *testing.T, c cluster) {
+	fromRelease(t, release.Previous, func(c cluster) {
 		for i, m := range c.Members {
 			c.lead(c.Members[(i+2)%3])
 			m.Stop()
@@ -120,7 +179,7 @@ func TestUpgradeByReplacement(t *testing.T) {
 // An operator undoes an upgrade: a member of the old release joins a cluster that has used all
 // forms of entries.
 func TestOldMemberJoins(t *testing.T) {
-	eachRelease(t, func(_ *testing.T, c cluster) {
+	fromRelease(t, release.Previous, func(c cluster) {
 		m := c.Members[2]
 		old := m.Program
 		for _, m := range c.Members {

@@ -22,7 +22,7 @@ func FaultOf(err error) wire.LinkFault {
 		return wire.LinkStarting
 	case errors.Is(err, errOtherCluster):
 		return wire.LinkOtherCluster
-	case errors.Is(err, errOlderRelease):
+	case errors.Is(err, errOlderRelease), errors.Is(err, errTooOld):
 		return wire.LinkOlderRelease
 	case errors.Is(err, ErrSecret), clustersecret.Differs(err):
 		return wire.LinkSecret

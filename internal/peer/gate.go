@@ -9,7 +9,7 @@ import (
 )
 
 // headerGate is a header of cairn, in the list of members. It names the gate at which the member
-// waits. An etcd, and 0.6.0 and earlier, neither send nor read it.
+// waits. An etcd neither sends nor reads it.
 const headerGate = "X-Cairn-Gate"
 
 // WithGate adds the closed gate to the list of members, which a caller gets without the secret.

@@ -22,12 +22,10 @@ const (
 	headerPeerURLs   = "X-Peerurls"
 	// headerLevel is a header of cairn. It has the protocol level of the sender.
 	headerLevel = "X-Cairn-Level"
-	// headerV2 is a header of cairn. The sender supports commands of the v2 API.
+	// headerRelease is a header of cairn. It has the release of the sender.
+	headerRelease = "X-Cairn-Release"
+	// headerV2 is a header of cairn. Each release sends it with its requests.
 	headerV2 = "X-Cairn-V2"
-	// headerLimits is a header of cairn. The sender enforces quotas.
-	headerLimits = "X-Cairn-Limits"
-	// headerOrder is a header of cairn. The sender keeps numbered proposals in order.
-	headerOrder = "X-Cairn-Order"
 	// headerCompacted is a header of cairn. The sender needs a hash with this compact revision.
 	headerCompacted = "X-Cairn-Compacted"
 )

@@ -24,7 +24,7 @@ const (
 		`"replaceAfter":600}`
 )
 
-// The fields that protocol level 4 adds to version 1. Release 0.4.0 ignores them.
+// The fields that protocol level 4 adds to version 1.
 const (
 	joinRequest4 = `{"cluster":7,"id":2,"name":"m","peerURLs":["u"],"size":3,"replaceAfter":600,` +
 		`"sizeFrom":["u"],"readiness":{"archive":{"url":"a"}}}`

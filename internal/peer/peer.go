@@ -36,6 +36,8 @@ type peer struct {
 	expelled  atomic.Bool // it has made a RemovalClaim that was not dismissed
 	announced atomic.Pointer[abilities]
 	used      atomic.Int64 // time of the last message to a remote, as Unix time in nanoseconds
+	// refused is set if its last stream was that of a release before the previous one.
+	refused atomic.Bool
 
 	departureMu sync.Mutex
 	departure   *departure // nil if no snapshot is being sent
@@ -66,11 +68,7 @@ func (p *peer) start() {
 
 func (p *peer) stop() {
 	p.cancel()
-	for _, l := range []*streamWriter{p.app.Load(), p.message.Load()} {
-		if l != nil {
-			l.close()
-		}
-	}
+	p.closeStreams()
 	p.pipeline.stop()
 	if p.status.deactivate(time.Now(), errStopped, afterAllContacts) {
 		p.peerMetrics.active(false)
@@ -78,10 +76,18 @@ func (p *peer) stop() {
 	p.log.Info("removed remote peer")
 }
 
+// closeStreams ends the streams that this member writes.
+func (p *peer) closeStreams() {
+	for _, l := range []*streamWriter{p.app.Load(), p.message.Load()} {
+		if l != nil {
+			l.close()
+		}
+	}
+}
+
 // send passes a message to a stream or to the pipeline. It returns the stream, so that the caller
 // can wake its writer.
 func (p *peer) send(m *raftpb.Message) *streamWriter {
-	m = p.translate(m, cluster.ToLevel0)
 	switch m.GetType() {
 	case raftpb.MsgSnap:
 		p.dropped(1)
@@ -98,6 +104,10 @@ func (p *peer) send(m *raftpb.Message) *streamWriter {
 	}
 	if p.temporary {
 		p.used.Store(time.Now().UnixNano())
+	}
+	if p.refused.Load() { // a request for a vote could depose its leader
+		p.dropped(1)
+		return nil
 	}
 	p.pipeline.push(m)
 	return nil

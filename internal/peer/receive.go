@@ -36,7 +36,6 @@ func (t *Transport) serveMessage(w http.ResponseWriter, r *http.Request) {
 	}
 	if p := t.peer(cluster.ID(m.GetFrom())); p != nil {
 		p.peerMetrics.received(len(b))
-		m = p.translate(m, cluster.FromLevel0)
 	}
 	if !travels(m) {
 		http.Error(w, "wrong raft message type", http.StatusBadRequest)

@@ -34,7 +34,7 @@ type RecoveryRequest struct {
 	Overrule bool
 }
 
-// queryOverrule is in the URL of a request with Overrule. Release 0.5.0 ignores it.
+// queryOverrule is in the URL of a request with Overrule.
 const queryOverrule = "overrule"
 
 // RecoverHandler serves PathRecover. A GET only plans. A POST also calls begin, unless the plan has

@@ -103,11 +103,14 @@ func allowed(w http.ResponseWriter, r *http.Request, method string) bool {
 	return false
 }
 
-// checkCompatible compares the sender's version, cluster and history with this member's. If they do
-// not match, it writes the error response.
+// checkCompatible compares the sender's version, cluster, release and history with this member's.
+// If they do not match, it writes the error response.
 func (t *Transport) checkCompatible(w http.ResponseWriter, r *http.Request) bool {
 	w.Header()[headerCluster] = []string{t.me.cluster.String()}
 	err := t.me.compatible(r.Header)
+	if err == nil {
+		err = t.checkRelease(r.Header)
+	}
 	if err == nil {
 		err = t.checkHistory(r.Header)
 	}

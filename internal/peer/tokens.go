@@ -2,8 +2,6 @@ package peer
 
 import (
 	"github.com/coreos/go-semver/semver"
-
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // earlyTokensFrom is the first etcd whose simple tokens end with the index of the log entry before
@@ -16,8 +14,8 @@ func makesEarlyTokens(etcdVersion string) bool {
 }
 
 // Tokens tells which simple tokens the peers accept. early: a peer accepts only those with the
-// index before the login. exact: a peer accepts only those with the index of the login, as cairn
-// 0.4.0 does. unknown: a peer has not connected yet.
+// index before the login. exact: a peer accepts only those with the index of the login.
+// unknown: a peer has not connected yet.
 func (t *Transport) Tokens() (early, exact, unknown bool) {
 	for _, p := range *t.peers.Load() {
 		switch a := p.abilities(); {
@@ -26,7 +24,7 @@ func (t *Transport) Tokens() (early, exact, unknown bool) {
 			unknown = true
 		case a.earlyTokens:
 			early = true
-		case a.level < wire.Level4:
+		case !a.cairn:
 			exact = true
 		}
 	}

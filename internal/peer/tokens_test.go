@@ -18,7 +18,6 @@ func TestWhichTokensAPeerAccepts(t *testing.T) {
 		{"3.5.2", "", [3]bool{false, true, false}},
 		{"3.5.3", "", [3]bool{true, false, false}},
 		{"3.7.3", "", [3]bool{true, false, false}},
-		{"3.7.3", "3", [3]bool{false, true, false}},
 		{"3.7.3", "4", [3]bool{}},
 	} {
 		var tr Transport

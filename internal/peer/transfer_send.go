@@ -18,7 +18,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // A transfer carries a snapshot from one cairn to another in pieces. Each piece is a request that
@@ -62,7 +61,7 @@ var errStored = errors.New("peer: the snapshot is stored")
 func (p *peer) beginTransfer(
 	ctx context.Context, message []byte,
 ) (id transferID, form snapshot.Form, _ error) {
-	if p.abilities().level < wire.Level1 {
+	if !p.abilities().cairn {
 		return id, form, nil
 	}
 	_, _ = rand.Read(id[:]) // never fails

@@ -39,7 +39,7 @@ func (s *Server) connect(h *host.Host) host.Transport {
 		Version:           Version,
 		MinClusterVersion: minClusterVersion,
 		Raft:              h,
-		Member:            peerService{h},
+		Member:            peerService{h, s},
 		ChecksRemoval:     true,
 		Holds:             func() history.Position { return h.View().Position() },
 		Memory:            &s.pools.Peers,
@@ -63,7 +63,10 @@ func (s *Server) newPeerClient() *peer.Client {
 }
 
 // peerService answers the requests of other members.
-type peerService struct{ host *host.Host }
+type peerService struct {
+	host   *host.Host
+	server *Server
+}
 
 // Members implements peer.Member, as all methods below.
 func (p peerService) Members() []cluster.Member { return p.host.View().Cluster.Members() }
@@ -111,9 +114,13 @@ func (p peerService) HashKV(
 	if p.isGuest() || compacted == nil && p.host.SparesEtcd() { // a cairn names the compaction
 		return nil, errGuest
 	}
-	h, err := p.host.HashForPeer(ctx, rev, compacted)
+	h, err := p.host.HashAfter(ctx, rev, compacted)
 	if err != nil {
 		return nil, err
+	}
+	// 0.9.0 tells a cairn this hash. A member with wrong data must get the same one from all others.
+	if compacted != nil && p.server.peers.BesideUnnamed() {
+		h.Hash = h.WithoutRaise()
 	}
 	return &pb.HashKVResponse{
 		Header:          &pb.ResponseHeader{Revision: p.host.KV().Rev()},
@@ -172,7 +179,7 @@ func (s *Server) peerHandler() http.Handler {
 	mux.Handle("/", peer.WithGate(s.peers.Handler(), s.life.WaitsAt))
 	mux.Handle("GET "+admin.ImagePath, admin.Image{Source: s.host})
 	mux.Handle("GET "+peer.DigestPath, peer.DigestHandler(s.host.ClusterID(),
-		peerService{s.host}.digest))
+		peerService{s.host, s}.digest))
 	mux.Handle("GET "+peer.PathWitness, peer.WitnessHandler(s.host.Witness))
 	mux.Handle(peer.PathJoin, s.life.JoinPage(proof.mayJoin))
 	mux.Handle(peer.PathRecover, s.life.RecoverPage())

@@ -92,6 +92,10 @@ func TestEachBreakOfTheManualHasItsUpgradeStep(t *testing.T) {
 	}
 }
 
+func TestTheProgramKnowsThePreviousRelease(t *testing.T) {
+	require.Equal(t, newest().Version, Previous)
+}
+
 func TestTheNameOfEachKindOfBreak(t *testing.T) {
 	for line, name := range map[string]string{
 		goBreak + "Config.KeepEntries: removed":                     "KeepEntries",

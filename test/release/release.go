@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 )
 
 // Release is a released version of cairn.
@@ -32,6 +34,9 @@ var All = []Release{
 	{"0.8.0", "485c9052"},
 	{"0.9.0", "f44c3703"},
 }
+
+// Previous is the version of the last release in All. A member runs only beside that one.
+const Previous = buildinfo.Previous
 
 // Commits are the commits of All.
 var Commits = func() (commits []string) {

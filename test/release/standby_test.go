@@ -72,44 +72,14 @@ func finishStandby(t *testing.T, dir string, late bool) {
 // The archive is that of a cluster before "upgrade finish".
 func TestAStandbyRollsBack(t *testing.T) {
 	t.Parallel()
-	old := must(Build("0.4.0"))(t)
-	unpack := func(t *testing.T) string {
-		dir := t.TempDir()
-		require.NoError(t, Unpack(Commits[3]+"/archive", dir))
-		return dir
+	old, dir := must(Build(Previous))(t), t.TempDir()
+	require.NoError(t, Unpack(Commits[3]+"/archive", dir))
+	for _, program := range []string{process.Binary, old, process.Binary} {
+		follow(t, program, dir)
 	}
-	hasAllData := func(t *testing.T, dir string) {
-		serve(t, memberConfig(t, filepath.Join(dir, "data")), func(c *caller) {
-			compare(t, "", readAnswers(t, dir), c.askWithLogins())
-		})
-	}
-	t.Run("following", func(t *testing.T) {
-		t.Parallel()
-		dir := unpack(t)
-		for _, program := range []string{process.Binary, old, process.Binary} {
-			follow(t, program, dir)
-		}
-		require.NoError(t, os.RemoveAll(filepath.Join(dir, "archive")))
-		must(output(dir, old, standbyLine(dir, "--finish")...))(t)
-		hasAllData(t, dir)
-	})
-	t.Run("late", func(t *testing.T) {
-		t.Parallel()
-		dir, other := unpack(t), t.TempDir()
-		followLate(t, process.Binary, dir)
-		_, err := output(dir, old, standbyLine(dir)...)
-		require.ErrorContains(t, err, "does not know its format")
-
-		// The guide gives two ways: 0.4.0 begins anew, or the new release finishes the copy.
-		const copied = "data/member.tmp"
-		require.NoError(t, os.Mkdir(filepath.Join(other, "data"), 0o700))
-		require.NoError(t, os.Rename(filepath.Join(dir, copied), filepath.Join(other, copied)))
-		must(output(dir, old, standbyLine(dir)...))(t)
-		hasAllData(t, dir)
-		for _, name := range []string{"archive.key", "answers.json"} {
-			require.NoError(t, os.Rename(filepath.Join(dir, name), filepath.Join(other, name)))
-		}
-		finishStandby(t, other, true)
-		hasAllData(t, other)
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, "archive")))
+	must(output(dir, old, standbyLine(dir, "--finish")...))(t)
+	serve(t, memberConfig(t, filepath.Join(dir, "data")), func(c *caller) {
+		compare(t, "", readAnswers(t, dir), c.askWithLogins())
 	})
 }

@@ -41,7 +41,7 @@ func causeOf(p survey.Peer) fault {
 	return faultOf(p.LastError)
 }
 
-// faultOf reads an error that has no code, such as one in the report of an earlier release.
+// faultOf reads an error that has no code, such as that of a proxy.
 func faultOf(text string) fault {
 	viaProxy := containsAny(text, "through the proxy")
 	// Such an error quotes a web page, whose words must not count.
@@ -179,7 +179,8 @@ func (j *judge) aboutLinks(links []link) Finding {
 	case olderRelease:
 		f.Code = "several-versions"
 		f.What += ": one side runs a release that is too old for the cluster"
-		f.Advice = "upgrade the member with the older release, and restart it"
+		f.Advice = "upgrade the member with the older release, one release at a time. Or stop " +
+			"all members, and start them with the new release"
 		f.Values["versions"] = reason
 	case otherSecret:
 		f.Code = "wrong-secret"

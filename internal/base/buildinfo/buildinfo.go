@@ -15,6 +15,10 @@ const module = "github.com/cairn-kv/cairn"
 // "make release" changes it.
 const Version = "0.10.0-dev"
 
+// Previous is the release before Version, and the oldest one beside which a member runs. "make
+// release" changes it.
+const Previous = "0.9.0"
+
 // Info names a version of cairn. Empty fields are unknown.
 type Info struct {
 	Version string // such as 0.3.0 or 0.4.0-dev

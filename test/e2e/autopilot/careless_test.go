@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -97,43 +96,10 @@ func TestARestoreMeanwhile(t *testing.T) {
 	f.Agree()
 }
 
-func TestBesideAnOlderReleaseAndBack(t *testing.T) {
+// Each release joins under a leader of the other.
+func TestJoinersBesideThePreviousRelease(t *testing.T) {
 	heavy(t)
-	old, err := release.Build("6b716841")
-	require.NoError(t, err)
-	f := plan(t, 3)
-	piloted := f.Members[0].Flags
-	plain := append(slices.Clone(f.common), "--initial-cluster", f.Initial())
-	change := func(program string, flags []string, all ...*member) {
-		for _, m := range all {
-			m.Stop()
-			m.Program, m.Flags = program, flags
-			m.Start()
-		}
-	}
-	for _, m := range f.Members {
-		m.Program, m.Flags = old, plain
-		m.Launch()
-	}
-	f.begin()
-	spare := f.spare("spare")
-	f.logs(spare, "it runs etcd, or a cairn without autopilot")
-	change("", piloted, f.Members[:2]...)
-	f.logs(spare, "member m3 runs etcd, or a cairn without autopilot")
-	change("", piloted, f.Members[2])
-	f.logs(spare, "cairn upgrade finish")
-	check := f.load()
-	f.empty(f.Members[0])
-	f.Members[0].Launch()
-	f.awaitVoters(f.Members...)
-	change(old, plain, f.Members...)
-	check()
-}
-
-// Level 4 adds fields to the messages of joiners. Each release joins under a leader of the other.
-func TestJoinersBesideRelease040(t *testing.T) {
-	heavy(t)
-	old, err := release.Build("3568acf4")
+	old, err := release.Build(release.Previous)
 	require.NoError(t, err)
 	f := plan(t, 3)
 	for _, m := range f.Members {
@@ -160,10 +126,9 @@ func TestJoinersBesideRelease040(t *testing.T) {
 	f.Agree()
 }
 
-// The report of a member has more fields than the commands of 0.4.0 know, such as the size.
-func TestRelease040ReadsTheReport(t *testing.T) {
+func TestThePreviousReleaseReadsTheReport(t *testing.T) {
 	heavy(t)
-	old, err := release.Build("0.4.0")
+	old, err := release.Build(release.Previous)
 	require.NoError(t, err)
 	f := found(t, 3)
 	m := f.Members[0]

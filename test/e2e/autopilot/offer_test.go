@@ -73,7 +73,7 @@ func TestTheServerDecidesAboutARestoreIfEmpty(t *testing.T) {
 	f.hasFirstKey(a)
 }
 
-// Release 0.4.0 starts on restored data with a warning. Only a member that joins needs protection.
+// Only a member that joins needs protection.
 func TestARestoreIfEmptyStartsWithAnOpenPeerPort(t *testing.T) {
 	t.Parallel()
 	f := found(t, 1)

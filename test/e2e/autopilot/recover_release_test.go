@@ -15,11 +15,9 @@ import (
 	"github.com/cairn-kv/cairn/test/release"
 )
 
-// 0.7.0 gets no gRPC handshake from a member that waits. It also does not know the survivor's own
-// address in member/dropped and in a Presence, or the newer fields of member/notes.
-func TestARecoveryBesideRelease070AndBack(t *testing.T) {
+func TestARecoveryBesideThePreviousReleaseAndBack(t *testing.T) {
 	heavy(t)
-	old, err := release.Build("0.7.0")
+	old, err := release.Build(release.Previous)
 	require.NoError(t, err)
 	f := plan(t, 3)
 	for _, m := range f.Members {

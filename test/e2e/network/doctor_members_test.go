@@ -11,8 +11,6 @@ import (
 	"github.com/cairn-kv/cairn/test/release"
 )
 
-const oldRelease = "bc8fa494"
-
 // join adds a member to the cluster, and starts it.
 func (p *patient) join(name, how string) {
 	m := process.NewMember(p.t, name)
@@ -118,9 +116,9 @@ var memberFailures = []failure{{
 	},
 }, {
 	name: "mixed versions", code: "several-versions",
-	what: `protocol 1.*: member c \(\w+\);`, advice: "^upgrade",
+	what: release.Previous + `[^;]*: member c \(\w+\)`, advice: "^upgrade",
 	cause: func(p *patient) func() {
-		old, err := release.Build(oldRelease)
+		old, err := release.Build(release.Previous)
 		require.NoError(p.t, err)
 		m := p.plan(3)
 		for _, each := range p.Members {

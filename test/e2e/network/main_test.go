@@ -39,7 +39,7 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	if *allFailures {
-		_, _ = release.Build(oldRelease) // it may need downloads; its row reports an error
+		_, _ = release.Build(release.Previous) // it may need downloads; its row reports an error
 	}
 	if os.Getenv("CAIRN_NETWORK_TESTS") != "1" {
 		unable = "CAIRN_NETWORK_TESTS=1 is not set; see test/e2e/network/run.sh"

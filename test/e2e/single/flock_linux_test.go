@@ -64,7 +64,7 @@ func TestCommandsWorkBelowFlock(t *testing.T) {
 // A member that waits for its cluster has nothing but its lock.
 func TestTwoCairnsExcludeEachOther(t *testing.T) {
 	t.Parallel()
-	old, err := release.Build("0.7.0")
+	old, err := release.Build(release.Previous)
 	require.NoError(t, err)
 	source := process.NewMember(t, "default")
 	source.Program = old

@@ -1,0 +1,64 @@
+package peer
+
+import (
+	"io"
+	"net/http"
+	"net/url"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/test/memnet"
+)
+
+func TestBesideWhichReleasesAMemberRuns(t *testing.T) {
+	level := func(n string) http.Header { return http.Header{headerV2: {"1"}, headerLevel: {n}} }
+	named := func(release string) http.Header {
+		return http.Header{headerLevel: {"4"}, headerRelease: {release}}
+	}
+	likeEtcd := http.Header{headerVersion: {firstVersion}}
+	for name, c := range map[string]struct {
+		head   http.Header // of the response that begins a stream
+		status int         // of all other responses
+		body   string
+		want   error
+	}{
+		"etcd":                 {likeEtcd, 404, "", nil},
+		"0.1.0":                {likeEtcd, 412, "", errTooOld},
+		"0.2.0":                {level(""), 404, "", errTooOld},
+		"0.4.0":                {level("3"), 404, "", errTooOld},
+		"0.8.0":                {level("4"), 200, `{"release":"0.8.0"}`, errTooOld},
+		"0.9.0":                {level("4"), 200, `{"release":"0.9.0"}`, nil},
+		"a busy 0.9.0":         {level("4"), 503, "try later", nil},
+		"a named old release":  {named("0.8.9"), 404, "", errTooOld},
+		"the previous release": {named(buildinfo.Previous), 404, "", nil},
+		"this release":         {named(buildinfo.Version), 404, "", nil},
+		"a later release":      {named("7.0.0"), 404, "", nil},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			page := func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(c.status)
+				_, _ = io.WriteString(w, c.body)
+			}
+			at, err := url.Parse(memnet.HTTPServer(t, http.HandlerFunc(page)).URL)
+			require.NoError(t, err)
+			me := newMemoryMember(t, 1, nil).t
+			me.SetPeers([]cluster.Member{{ID: 2}})
+			require.Equal(t, c.want, me.peer(2).checkStreamRelease(at, c.head), name)
+
+			request := c.head.Clone()
+			request.Set(headerFrom, "2")
+			if name == "0.1.0" {
+				request.Set(headerV2, "1")
+			}
+			require.Equal(t, c.want, me.checkRelease(request), name)
+		})
+	}
+}
+
+func TestARefusedMemberCanShowTheWholeReason(t *testing.T) {
+	require.ErrorContains(t, precondition([]byte(errTooOld.Error())), errTooOld.Error())
+}
