@@ -69,7 +69,7 @@ func TestTheHashOfACompactionChecksNoFiles(t *testing.T) {
 		files.checks.Store(0)
 		rev := h.KV().Rev()
 		for checks, compacted := range []*int64{nil, &rev} {
-			_, err := h.HashForPeer(t.Context(), rev, compacted)
+			_, err := h.HashAfter(t.Context(), rev, compacted)
 			require.NoError(t, err)
 			time.Sleep(time.Second)
 			require.EqualValues(t, checks, files.checks.Load())

@@ -61,18 +61,6 @@ func computeHash(
 	return hash, err
 }
 
-// HashForPeer is HashAfter with the hash that the member that asks computes itself. A cairn names
-// the compaction, unless it has level 0. An etcd never does.
-func (h *Host) HashForPeer(
-	ctx context.Context, rev int64, compacted *int64,
-) (machine.KVHash, error) {
-	hash, err := h.HashAfter(ctx, rev, compacted)
-	if compacted != nil || h.shared.BesideLevel0() {
-		hash.Hash, hash.Raise = hash.WithoutRaise(), 0
-	}
-	return hash, err
-}
-
 // Scan is pacedScan for a hash that a client asks for. Like HashKV, it also checks the files.
 func (h *Host) Scan(ctx context.Context, records engine.View, read func(engine.View) error) error {
 	return h.files.beside(ctx, func() error { return pacedScan(ctx, h, records, read) })

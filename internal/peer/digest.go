@@ -14,11 +14,10 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// DigestPath is the page with the digest of a member's state at a log index. It has level 2.
+// DigestPath is the page with the digest of a member's state at a log index.
 const DigestPath = "/cairn/digest"
 
-// headerKeyspace has the version 1, Since and Keyspace of a digest.Report. The releases up to 0.7.0
-// neither send nor read it.
+// headerKeyspace has the version 1, Since and Keyspace of a digest.Report.
 const (
 	headerKeyspace = "X-Cairn-Keyspace"
 	keyspaceForm   = "1 %d %d"
@@ -71,28 +70,25 @@ func (c *Client) Digest(
 		return d, wire.ErrFutureRev
 	case a.status != http.StatusOK:
 		return d, a.unexpected()
-	}
-	// The number of a web page must not raise the alarm CORRUPT. Up to 0.4.0, only the list of
-	// members names the cluster.
-	if !a.ofMember() {
-		if id, _, err := c.Members(ctx, url); err != nil || id != of {
-			return d, cmp.Or(err, errOtherCluster)
-		}
+	case !a.ofMember(): // the number of a web page must not raise the alarm CORRUPT
+		return d, a.stranger()
 	}
 	sum, err := strconv.ParseUint(string(a.body), 10, 32)
-	d = parseKeyspace(a.head.Get(headerKeyspace), index)
+	if err != nil {
+		return d, err
+	}
+	d, err = parseKeyspace(a.head.Get(headerKeyspace), index)
 	d.Tables = uint32(sum)
 	return d, err
 }
 
 // parseKeyspace accepts only what DigestHandler writes: a part of a number would accuse a member.
-func parseKeyspace(header string, index uint64) digest.Report {
-	d := digest.Report{HasKeyspace: true}
+func parseKeyspace(header string, index uint64) (d digest.Report, _ error) {
 	_, err := fmt.Sscanf(header, keyspaceForm, &d.Since, &d.Keyspace)
 	if err != nil || d.Since > index || header != fmt.Sprintf(keyspaceForm, d.Since, d.Keyspace) {
-		return digest.Report{}
+		return digest.Report{}, fmt.Errorf("peer: malformed digest %.40q", header)
 	}
-	return d
+	return d, nil
 }
 
 // CatchUp returns when a member has applied all entries that were committed before the call. The

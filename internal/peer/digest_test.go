@@ -15,10 +15,9 @@ import (
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
-// The body is all that 0.7.0 reads.
 func TestTheBytesOfADigest(t *testing.T) {
 	handler := DigestHandler(testCluster, func(since, _ uint64) (digest.Report, error) {
-		return digest.Report{Tables: 7, HasKeyspace: true, Keyspace: 8, Since: since}, nil
+		return digest.Report{Tables: 7, Keyspace: 8, Since: since}, nil
 	})
 	for query, want := range map[string]string{"?index=9": "1 0 8", "?index=9&since=4": "1 4 8"} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, DigestPath+query, nil)
@@ -29,7 +28,7 @@ func TestTheBytesOfADigest(t *testing.T) {
 	}
 }
 
-func TestADigestOfAnotherVersionHasNoKeyspace(t *testing.T) {
+func TestADigestOfAnotherVersionIsAnError(t *testing.T) {
 	for header, want := range map[string]bool{"1 4 8": true, "": false, "2 4 8": false,
 		"11 4 8": false, "1 4": false, "1 10 8": false, "1 4 99999999999": false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -41,9 +40,8 @@ func TestADigestOfAnotherVersionHasNoKeyspace(t *testing.T) {
 			c := NewClient(nil, nil, time.Second).Via(memnet.DialContext)
 			defer c.Close()
 			url := memnet.HTTPServer(t, http.HandlerFunc(page)).URL
-			d, err := c.Digest(t.Context(), url, testCluster, 0, 9)
-			require.NoError(t, err)
-			require.Equal(t, want, d.HasKeyspace, header)
+			_, err := c.Digest(t.Context(), url, testCluster, 0, 9)
+			require.Equal(t, want, err == nil, header)
 		})
 	}
 }
@@ -53,8 +51,8 @@ func FuzzKeyspaceHeader(f *testing.F) {
 		f.Add(header, uint64(9))
 	}
 	f.Fuzz(func(t *testing.T, header string, index uint64) {
-		d := parseKeyspace(header, index)
-		if !d.HasKeyspace {
+		d, err := parseKeyspace(header, index)
+		if err != nil {
 			require.Zero(t, d)
 			return
 		}

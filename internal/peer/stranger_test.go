@@ -14,7 +14,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
-	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
@@ -122,7 +121,7 @@ func TestChecksumsOfAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mux := http.NewServeMux()
 		mux.Handle("/", newMemoryMember(t, 1, nil).handler())
-		mux.Handle(DigestPath, answering(200, "7"))
+		mux.Handle(DigestPath, DigestHandler(testCluster, nil))
 		mux.HandleFunc(pathHashKV, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set(headerCluster, cluster.ID(testCluster).String())
 			_, _ = io.WriteString(w, `{"hash":7}`)
@@ -131,23 +130,9 @@ func TestChecksumsOfAnotherCluster(t *testing.T) {
 		c := NewClient(nil, nil, time.Second).Via(memnet.DialContext)
 		defer c.Close()
 		_, err := c.Digest(t.Context(), at, testCluster+1, 0, 1)
-		require.ErrorIs(t, err, errOtherCluster)
+		require.ErrorContains(t, err, errOtherCluster.Error())
 		_, err = c.HashKV(t.Context(), at, testCluster+1, 1, nil)
 		require.ErrorIs(t, err, wire.ErrClusterIDMismatch)
-	})
-}
-
-// Up to 0.4.0, a digest does not name the cluster.
-func TestDigestOfAnEarlierRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		mux := http.NewServeMux()
-		mux.Handle("/", newMemoryMember(t, 1, nil).handler())
-		mux.Handle(DigestPath, answering(200, "7"))
-		c := NewClient(nil, nil, time.Second).Via(memnet.DialContext)
-		defer c.Close()
-		sum, err := c.Digest(t.Context(), memnet.HTTPServer(t, mux).URL, testCluster, 0, 1)
-		require.NoError(t, err)
-		require.Equal(t, digest.Report{Tables: 7}, sum)
 	})
 }
 

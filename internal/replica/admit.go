@@ -95,16 +95,13 @@ func (s *Shared) encode(c *wire.Command, m *machine.Machine, a *Attempt) ([]byte
 			return nil, fmt.Errorf("cairn: member %s is an etcd, which does not take writes of "+
 				"the v2 API from a cairn: replace it first", id)
 		}
-		if s.besideLevel0.Load() && machine.IsRepeat(c) {
-			return nil, wire.ErrNoRepeats
-		}
 		limit += machine.RepeatOverhead
 	}
 	if err := wouldDiverge(m.View(), peers, c.Kind, c.Body); err != nil &&
 		!sabotage.On(bad.AdmitDiverging) {
 		return nil, err
 	}
-	if (peers.WithoutLimits != 0 || s.besideLevel0.Load()) && len(c.Body) <= limit {
+	if peers.WithoutLimits != 0 && len(c.Body) <= limit {
 		body, err := wire.Normalize(c.Kind, c.Body)
 		if err != nil {
 			return nil, err

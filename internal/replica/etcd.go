@@ -13,10 +13,20 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
+// noteEtcd has all cairns follow etcd's rule for CORRUPT alarms while an etcd is a member: see
+// docs/decisions/0007. An etcd may lead, so every member calls it once a second.
+func (r *Replica) noteEtcd() {
+	r.shareHistory()
+	if r.leader != 0 && r.roster().BesideEtcd() && !r.view.BesideEtcd && !r.view.Repeats &&
+		r.roster().AllOthers(func(p PeerState) bool { return p.Etcd || p.Cairn }) {
+		r.proposeBody(nil, 0, wire.KindRange, machine.BesideEtcd())
+	}
+}
+
 // startRequests has the members remember the request IDs of writes as soon as all of them are known
-// to have level 1. A new member ends that: see package once.
+// to run cairn. A new member ends that: see package once.
 func (r *Replica) startRequests() {
-	if r.view.Repeats || !r.roster().AllHave(wire.Level1) {
+	if r.view.Repeats || !r.roster().AllCairns() {
 		return
 	}
 	r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.StartRequests(r.view.Cluster))
@@ -57,24 +67,16 @@ func (r *Replica) holdsV2() bool {
 func (r *Replica) withoutV2(now time.Duration, ms []*raftpb.Message) []*raftpb.Message {
 	return slices.DeleteFunc(ms, func(m *raftpb.Message) bool {
 		to := cluster.ID(m.GetTo())
-		if m.GetType() != raftpb.MsgApp || len(m.Entries) == 0 ||
-			r.roster().Peer(to).Level >= wire.Level1 {
+		if m.GetType() != raftpb.MsgApp || len(m.Entries) == 0 || r.roster().RunsCairn(to) {
 			return false
 		}
-		var committed uint64
-		var open, never bool
-		if r.roster().RunsCairn(to) {
-			committed, open, never = unreadableOnLevel0(m, r.view)
-		} else {
-			committed, open = unreadable(m, r.view)
-			// The transport cannot translate for a member whose level it does not know yet.
-			never = open && !r.roster().Peer(to).Etcd
-		}
+		committed, open := unreadable(m, r.view)
+		never := open && !r.roster().Peer(to).Etcd // its program is not known yet
 		if committed == 0 && !never && !(open && r.mayWithhold(now, m.GetCommit())) {
 			return false
 		}
 		r.node.Unreachable(to) // raft tries again after the next heartbeat
-		if committed > 0 && (r.roster().Peer(to).Etcd || r.roster().RunsCairn(to)) {
+		if committed > 0 && r.roster().Peer(to).Etcd {
 			r.check(r.node.Forget(committed))
 		}
 		return true

@@ -93,7 +93,7 @@ func (r *Replica) proposeChange(x *change) {
 
 func (r *Replica) confChange(c MemberChange) *raftpb.ConfChange {
 	change := cluster.Context{Member: c.Member, IsPromote: c.Promote,
-		CountsInV2: r.roster().OnlyCairns() || r.besideLevel0()}
+		CountsInV2: r.roster().OnlyCairns()}
 	if c.Type == raftpb.ConfChangeAddLearnerNode && r.view.Level() >= wire.Level3 {
 		change.MaxLearners = r.view.MaxLearners
 	}

@@ -3,7 +3,6 @@ package replica
 import (
 	"cmp"
 	"math"
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -223,7 +222,6 @@ func (r *Replica) NextTick() time.Duration {
 // change.
 func (r *Replica) Peers(all []PeerState) {
 	r.peers = append(r.peers[:0], all...)
-	r.shared.besideLevel0.Store(slices.ContainsFunc(all, PeerState.Level0))
 	for _, p := range all {
 		if p.ID == r.leader {
 			r.leaderIsEtcd = !p.Cairn
@@ -251,9 +249,6 @@ func (r *Replica) Receive(m *raftpb.Message) {
 		if dropV2(m); len(m.Entries) == 0 {
 			return
 		}
-	}
-	if m.GetType() == raftpb.MsgProp && r.besideLevel0() {
-		m.Entries = cluster.FromLevel0(m.Entries) // the peer may not know that member yet
 	}
 	_ = r.shared.Receive(r.node, m) // raft ignores messages that come too late
 }
@@ -446,7 +441,7 @@ func (r *Replica) propose(now time.Duration) {
 	r.answers = r.shared.Propose(r.node, Route{
 		Etcd: lead != 0 && !r.roster().RunsCairn(lead) &&
 			!sabotage.On(r.cfg.Sabotage.RepeatBesideEtcd),
-		Numbered: r.roster().Peer(lead).Level >= wire.Level1,
+		Numbered: r.roster().Peer(lead).Cairn,
 		HoldV2:   r.holdsV2(),
 		Now:      now,
 		Trip:     r.node.QuickestTrip(),
@@ -468,9 +463,6 @@ func (r *Replica) proposeOwn(t *Ticket, term uint64, kind wire.Kind, m proto.Mes
 func (r *Replica) proposeBody(t *Ticket, term uint64, kind wire.Kind, body []byte) bool {
 	if sabotage.On(r.cfg.Sabotage.ForwardRevokes) {
 		term = 0
-	}
-	if kind.ChangesCluster() && r.besideLevel0() {
-		body = wire.WithV2Count(body)
 	}
 	me := auth.Member
 	c := wire.Command{ID: r.shared.NextID(), Kind: kind, Body: body, User: me.User,

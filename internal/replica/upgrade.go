@@ -42,7 +42,7 @@ func (r *Replica) shareHistory() {
 	}
 	allHave := r.roster().AllOthers(func(p PeerState) bool {
 		holds, _ := r.node.Hearing().Holds(p.ID)
-		return !p.Active || !p.Level3() || holds.History != nil || holds.Index < h.Log.Since ||
+		return !p.Active || !p.Cairn || holds.History != nil || holds.Index < h.Log.Since ||
 			holds.Conflicts(r.view.Position())
 	})
 	if !allHave || r.roster().BesideEtcd() && !h.Log.Etcd {
@@ -57,7 +57,7 @@ func (r *Replica) resumeHistory() {
 	h := r.view.History
 	if h.Log.Etcd && r.roster().AllOthers(func(p PeerState) bool {
 		holds, _ := r.node.Hearing().Holds(p.ID)
-		return p.Active && p.Level3() && holds.History.Name() == h.ID && holds.History.Log.Etcd
+		return p.Active && p.Cairn && holds.History.Name() == h.ID && holds.History.Log.Etcd
 	}) {
 		r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.ResumeHistory())
 	}

@@ -14,7 +14,6 @@ type Archive struct {
 	LastError string  `json:"lastError,omitempty"`
 	Shared    string  `json:"shared,omitempty"` // a timeline that grows too, or that was promoted
 
-	// Release 0.3.0 sends none of the following fields.
 	URL     string   `json:"url,omitempty"`
 	KeyFile string   `json:"keyFile,omitempty"`
 	Keys    []string `json:"keys,omitempty"` // fingerprints; the first key encrypts
@@ -39,7 +38,7 @@ type Promotion struct {
 	Timeline string   `json:"timeline"`           // that the promotion has ended
 	Rivals   []string `json:"rivals"`             // the timelines to retire, to keep this cluster
 	Outlived bool     `json:"outlived,omitempty"` // the cluster has run on, so no member waits
-	// Over is set if the cluster has run on, and the rivals have stopped. 0.6.0 does not send it.
+	// Over is set if the cluster has run on, and the rivals have stopped.
 	Over bool `json:"over,omitempty"`
 }
 

@@ -17,7 +17,7 @@ type Autopilot struct {
 	Zone             string `json:"zone,omitempty"`
 	FailureTolerance int    `json:"failureTolerance"`
 	Waits            []Wait `json:"waits,omitempty"`
-	// Size is the number of voters in the charter, or 0. Release 0.4.0 does not send it.
+	// Size is the number of voters in the charter, or 0.
 	Size int `json:"size,omitempty"`
 	// SilentSpares names those that have stopped asking this leader.
 	SilentSpares []string `json:"silentSpares,omitempty"`

@@ -176,7 +176,7 @@ func descent(a, b *Report) int {
 }
 
 // compareLogs is raft's order for a vote. A follower can have an acknowledged write in its log, and
-// never learn that it may apply it. Release 0.4.0 tells only what it has applied.
+// never learn that it may apply it. Without Last, a report tells only what is applied.
 func compareLogs(a, b *Report) int {
 	if a.Last.Member == 0 || b.Last.Member == 0 {
 		return cmp.Or(descent(a, b), cmp.Compare(a.Position.Index, b.Position.Index))

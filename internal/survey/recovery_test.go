@@ -26,7 +26,7 @@ func lettered(names string) (all []Member) {
 	return all
 }
 
-// survivor is one of five voters, without a leader. A term of 0 stands for release 0.4.0.
+// survivor is one of five voters, without a leader. A term of 0 stands for an unknown log.
 func survivor(name string, applied, term, last uint64, changes ...func(*Report)) Visit {
 	r := &Report{Member: name, Name: name, Cluster: "7", Members: lettered("abcde"),
 		Applied: applied, Position: &history.Position{History: foundedHistory, Index: applied}}

@@ -38,24 +38,24 @@ type Report struct {
 	Now            time.Time `json:"now"`
 
 	// Release is the version of cairn itself, and Protocol its protocol level. Version is that of
-	// the API. Members below level 2 send neither.
+	// the API. An etcd sends neither.
 	Release  string `json:"release,omitempty"`
 	Protocol int    `json:"protocol,omitempty"`
-	// ClusterProtocol is the level that the cluster uses. Members below level 3 do not send it.
+	// ClusterProtocol is the level that the cluster uses. An etcd does not send it.
 	ClusterProtocol int `json:"clusterProtocol,omitempty"`
 
 	Holds   string   `json:"holds,omitempty"`   // its history and revision, for people
 	Awaited []string `json:"awaited,omitempty"` // the voters that its older copy waits for
 	Move    *Move    `json:"move,omitempty"`
 
-	// Gate is zero for a member that serves, for an etcd, and for 0.6.0 and earlier.
+	// Gate is zero for a member that serves, and for an etcd.
 	Gate Gate `json:"gate,omitzero"`
 	// SecondClusters has the peer URLs of callers that say in vain that this member was removed.
 	SecondClusters []string `json:"secondClusters,omitempty"`
 	// RemovedServing has the peer URLs at which the cluster from before a recovery has a quorum.
 	RemovedServing []string `json:"removedServing,omitempty"`
 
-	// Position is Holds for programs. It is nil for an etcd, and for 0.5.0 and earlier.
+	// Position is Holds for programs. It is nil for an etcd.
 	Position *history.Position `json:"position,omitempty"`
 	// Last is the last entry in its log. Only a visit to the peer port learns it.
 	Last cluster.Progress `json:"-"`
@@ -70,17 +70,17 @@ type Report struct {
 	Applied  uint64 `json:"applied"`
 
 	// Guest is set for a learner beside an etcd. It raises no alarm, so Damaged tells that it has
-	// found its data to be wrong. 0.4.0 and earlier send neither.
+	// found its data to be wrong.
 	Guest   bool `json:"guest,omitempty"`
 	Damaged bool `json:"damaged,omitempty"`
 	// LogDamaged is set while its next start would fail at its log. 0.9.0 does not send it.
 	LogDamaged bool `json:"logDamaged,omitempty"`
 	// DatabaseFull is set if it refuses writes beside an etcd, in the place of the alarm NOSPACE.
-	// Incomparable are the members that its comparisons keep missing. 0.7.0 sends neither.
+	// Incomparable are the members that its comparisons keep missing.
 	DatabaseFull bool     `json:"databaseFull,omitempty"`
 	Incomparable []string `json:"incomparable,omitempty"`
 
-	Health  *Health  `json:"health,omitempty"`  // nil for an etcd, and for 0.4.0 and earlier
+	Health  *Health  `json:"health,omitempty"`  // nil for an etcd
 	Failure string   `json:"failure,omitempty"` // why the member cannot write
 	Alarms  []string `json:"alarms,omitempty"`  // as Alarm names them
 	// Downgrade is the version that the cluster goes back to; empty if it does not.
@@ -105,14 +105,14 @@ type Report struct {
 	History   *History `json:"history,omitempty"` // nil if not known
 	Archive   *Archive `json:"archive,omitempty"` // nil without --archive
 
-	// Index and EtcdSize are zero for an etcd, and for 0.6.0 and earlier. EtcdSize is an estimate
-	// of the file that an etcd needs for the same data.
+	// Index and EtcdSize are zero for an etcd. EtcdSize is an estimate of the file that an etcd
+	// needs for the same data.
 	Index    Index `json:"index,omitzero"`
 	EtcdSize int64 `json:"etcdSizeBytes,omitempty"`
 
 	Autopilot *Autopilot `json:"autopilot,omitempty"`
 
-	Undo UndoReach `json:"undo,omitzero"` // zero for an etcd, and for 0.5.0 and earlier
+	Undo UndoReach `json:"undo,omitzero"` // zero for an etcd
 
 	Waiting []Waiting `json:"waiting,omitempty"` // for each queue, the longest first
 
@@ -186,7 +186,7 @@ type Peer struct {
 	RoundTrip float64   `json:"roundTripSeconds"`
 	ClockLag  float64   `json:"clockLagSeconds"` // how far the peer's clock is behind
 	LastError string    `json:"lastError,omitempty"`
-	// Fault is the code of LastError, if it has one. 0.5.0 and earlier do not send it.
+	// Fault is the code of LastError, if it has one.
 	Fault wire.LinkFault `json:"fault,omitempty"`
 	// OtherHistory is what the peer holds, if that conflicts with the data of this member.
 	OtherHistory string `json:"otherHistory,omitempty"`

@@ -2,8 +2,6 @@ package wire
 
 import (
 	"slices"
-
-	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // Level is the version of the protocol between members of cairn. Each member announces its level.
@@ -59,12 +57,6 @@ func CountsInV2(body []byte) bool {
 
 // WithV2Count returns a marked copy of the body of a KindMemberAttrSet or KindClusterVersionSet.
 func WithV2Count(body []byte) []byte { return AppendUint(slices.Clip(body), fieldCountsInV2, 1) }
-
-// AppendLevel0V2 appends a KindV2 command in the form of level 0.
-func AppendLevel0V2(b []byte, c *Command) []byte {
-	b = protowire.AppendTag(b, protowire.Number(KindV2), protowire.BytesType)
-	return appendHeader(protowire.AppendBytes(b, c.Body), c)
-}
 
 // FirstKind returns the number of the first field of a command. For a v2 request it tells the form:
 // KindV2 for that of level 0, KindRange for that of later levels.

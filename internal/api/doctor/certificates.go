@@ -20,7 +20,7 @@ func (j *judge) certificates() {
 
 func (j *judge) certificateOf(v survey.Visit) {
 	r := v.Report
-	// An etcd, an older release and a proxy in front of the member name no files.
+	// An etcd and a proxy in front of the member name no files.
 	all := slices.Concat(r.Certificates,
 		[]survey.Certificate{{Ends: r.CertEnds}, {Ends: v.CertEnds}})
 	all = slices.DeleteFunc(all, func(c survey.Certificate) bool {

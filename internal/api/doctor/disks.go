@@ -9,9 +9,6 @@ import (
 func (j *judge) disks() {
 	for _, r := range j.reports {
 		low, full := r.DiskFree < min(diskLimit, r.DiskSize/4), r.DiskFull
-		if r.DiskSize == 0 && r.DiskFree > 0 { // an older release, for which 0 means not known
-			low, full = r.DiskFree < diskLimit, r.DiskFree < diskLimit/4
-		}
 		if !low && !full {
 			continue
 		}

@@ -20,7 +20,8 @@ func healthy() []survey.Visit {
 	for _, m := range members {
 		r := &survey.Report{Member: m.ID, Name: m.Name, Cluster: "c", Version: "3.7.3",
 			ClusterVersion: "3.7.0", Now: now, Leader: "1", IsLeader: m.ID == "1",
-			Term: 2, Commit: 100, Applied: 100, DiskFree: 100 << 30, InUse: 10, Quota: 1000,
+			Term: 2, Commit: 100, Applied: 100, DiskFree: 100 << 30, DiskSize: 200 << 30,
+			InUse: 10, Quota: 1000,
 			Sync: survey.Sync{Count: 100, P99: 0.002, Longest: 0.004}, Members: members}
 		for _, p := range members {
 			if p.ID != m.ID {
@@ -69,7 +70,7 @@ func TestFindings(t *testing.T) {
 		}, "its disk is not fast", false},
 		{"quota", func(v []survey.Visit) { v[0].Report.InUse = 900 }, "uses 90 % of the quota", false},
 		{"room", func(v []survey.Visit) {
-			v[0].Report.DiskFree = 100 << 20
+			v[0].Report.DiskFree, v[0].Report.DiskFull = 100<<20, true
 		}, "its disk has 100 MiB left", true},
 		{"failure", func(v []survey.Visit) {
 			v[0].Report.Failure = "the log cannot be written"

@@ -101,10 +101,6 @@ func (j *judge) noSpace(f Finding, fullest *survey.Report, alarm string) {
 	case unknown || quotaFilled(fullest) >= alarmLimit:
 		makeRoom(&f, fullest)
 		thenDisarm(&f)
-	case slices.ContainsFunc(j.found, func(f Finding) bool {
-		return f.Code == "disk-full" && f.Severe
-	}):
-		return // an older release raises the alarm for a full disk
 	default:
 		f.Advice, f.Values["cause"] = "there is space again: end the alarm", "ended"
 		f.Commands = []string{disarm}

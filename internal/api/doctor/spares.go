@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,17 +8,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/survey"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
-
-// spareLevel is the protocol level of a spare. Release 0.4.0 sends no Readiness, and 0.5.0 no
-// level.
-func spareLevel(r *survey.Readiness) int {
-	if r == nil {
-		return int(wire.Level3)
-	}
-	return cmp.Or(r.Protocol, int(wire.Level4))
-}
 
 // WithoutSpares leaves out the visits to spares of a cluster that has answered. Clients have such
 // endpoints on purpose, and the report of the leader describes the spares.
@@ -31,7 +20,7 @@ func WithoutSpares(visits []survey.Visit) []survey.Visit {
 	})
 }
 
-// examinedSpares returns those that have told their Readiness. A spare of 0.4.0 does not.
+// examinedSpares returns those that have told their Readiness.
 func (j *judge) examinedSpares() []survey.Wait {
 	waits, _ := Outlook(j.visits)
 	return slices.DeleteFunc(waits, func(w survey.Wait) bool {
@@ -78,10 +67,10 @@ func (j *judge) outdatedSpares() {
 			continue
 		}
 		for _, w := range r.Autopilot.Waits {
-			level := spareLevel(w.Readiness)
-			if !w.Spare || level >= r.Protocol {
+			if !w.Spare || w.Readiness == nil || w.Readiness.Protocol >= r.Protocol {
 				continue
 			}
+			level := w.Readiness.Protocol
 			f := Finding{
 				Code:   "several-versions",
 				Severe: level < r.ClusterProtocol,

@@ -54,11 +54,9 @@ func TestASpareThatCouldNotTakeAPlaceIsNamed(t *testing.T) {
 		program, cluster int
 		want             string
 	}{
-		{nil, 3, 3, ""},
-		{nil, 4, 3, "severe: false"},
-		{nil, 4, 4, "severe: true"},
-		{&survey.Readiness{}, 4, 4, ""},
-		{&survey.Readiness{}, 5, 5, "severe: true"},
+		{nil, 5, 5, ""},
+		{&survey.Readiness{Protocol: 4}, 5, 4, "severe: false"},
+		{&survey.Readiness{Protocol: 4}, 5, 5, "severe: true"},
 		{&survey.Readiness{Protocol: 5}, 5, 5, ""},
 	} {
 		visits := healthy()

@@ -61,7 +61,7 @@ type watcher struct {
 	Since     int64 `json:"since"`
 	Delivered int64 `json:"delivered"`
 	Waiting   int64 `json:"waiting"`
-	First     int64 `json:"first"` // 0 from a member before 0.9.0
+	First     int64 `json:"first"`
 	NoPut     bool  `json:"noPut"`
 	NoDelete  bool  `json:"noDelete"`
 }

@@ -2,9 +2,7 @@ package etcdctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -48,26 +46,8 @@ func (a *app) connectSides(
 	}
 	cfg.Endpoints, cfg.Username, cfg.Password, cfg.Token = endpoints[learner], "", "", login.Token
 	s := &sides[learner]
-	if s.Client, err = a.connect(cfg); err != nil {
-		return sides, err
-	}
-	if _, _, err = s.revision(ctx); errors.Is(err, rpctypes.ErrInvalidAuthToken) {
-		_ = s.Close()
-		cfg.Token = tokenOfCairn(cfg.Token)
-		s.Client, err = a.connect(cfg)
-	}
+	s.Client, err = a.connect(cfg)
 	return sides, err
-}
-
-// tokenOfCairn translates a simple token of an etcd for cairn 0.4.0 and older. It ends with the
-// index of the log entry before the login, and theirs with that of the login.
-func tokenOfCairn(token string) string {
-	prefix, index, _ := strings.Cut(token, ".")
-	n, err := strconv.ParseUint(index, 10, 64)
-	if err != nil {
-		return token
-	}
-	return fmt.Sprint(prefix, ".", n+1)
 }
 
 // revision returns the revision of a side and the ID of its cluster. It notes if it is a learner.

@@ -54,9 +54,6 @@ func (p *pastClient) intervalAt(
 
 // provenSkew returns how far a clock is ahead at least, which was read during a call.
 func provenSkew(unixMilli int64, sent, received time.Time) time.Duration {
-	if unixMilli == 0 { // an older member does not tell
-		return 0
-	}
 	read := time.UnixMilli(unixMilli)
 	return max(read.Sub(received), 0) + min(read.Sub(sent), 0)
 }

@@ -26,7 +26,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 )
 
-// errNoPast is the response of an etcd, and of cairn before 0.4.0.
+// errNoPast is the response of an etcd.
 var errNoPast = errors.New("the server is an etcd, or an older cairn")
 
 // pastClient calls the service Past. Members differ in what they remember, so it tries each one.

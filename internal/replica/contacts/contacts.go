@@ -186,8 +186,8 @@ func (b *Book) observed(me Self, m cluster.Member) autopilot.Member {
 	if o.Starts = now < c.startingUntil; !o.Starts {
 		o.Silent = now - max(c.reached, b.since)
 	}
-	// An etcd and an older cairn never report. Without autopilot, their answers to raft suffice.
-	mustReport := me.Peer(m.ID).Level3() && (b.cfg.Enabled || b.reports(m.ID))
+	// An etcd never reports. Without autopilot, the answers to raft suffice.
+	mustReport := me.Peer(m.ID).Cairn && (b.cfg.Enabled || b.reports(m.ID))
 	o.Steady = me.Peer(m.ID).Active && me.Node.Steady(m.ID, steadyFor) &&
 		(!mustReport || b.reports(m.ID) && c.Healthy && c.caughtUp) &&
 		(!m.IsLearner || m.Name != "" && me.MayPromote(m.ID) == nil)

@@ -106,9 +106,8 @@ func (b *Book) Plan(me Self) (*autopilot.Step, []autopilot.Wait) {
 // closedToJoiners returns why this member adds and removes nobody, or "".
 func (b *Book) closedToJoiners(me Self) string {
 	for _, m := range me.View.Cluster.Members() {
-		if p := me.Peer(m.ID); p.Active && (p.Etcd || p.Cairn && !p.Level3()) {
-			return fmt.Sprintf("member %s runs etcd, or a cairn without autopilot: upgrade it",
-				autopilot.Member{Member: m})
+		if p := me.Peer(m.ID); p.Active && p.Etcd {
+			return fmt.Sprintf("member %s runs etcd: upgrade it", autopilot.Member{Member: m})
 		}
 	}
 	switch {

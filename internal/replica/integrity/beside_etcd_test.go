@@ -13,17 +13,17 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const down = 0 // in the place of a hash
 
-// besideEtcd returns the checker of a voter. Member 2 is an etcd, and member 3 a cairn.
+// besideEtcd returns the checker of a voter. Member 2 is an etcd. Member 3 is a cairn that has not
+// said so yet, so it is asked only for hashes.
 func besideEtcd(t *testing.T, cfg Config) (*Checker, *Self) {
 	c := checker(t, cfg)
 	me := c.Self()
 	me.View = withLearner(t, 0, true)
-	me.Peers = []roster.Peer{{ID: 2, Etcd: true}, {ID: 3, Cairn: true}}
+	me.Peers = []roster.Peer{{ID: 2, Etcd: true}, {ID: 3}}
 	c.Self, c.Report = func() Self { return me }, func(any) {}
 	c.Propose = func(_ uint64, a *pb.AlarmRequest) { t.Errorf("it proposes %v", a) }
 	return c, &me
@@ -35,7 +35,7 @@ func respond(c *Checker, now time.Duration, hashes [3]uint32) (asked int) {
 		asked++
 		reply := poll.Reply{Question: q,
 			Hash: machine.KVHash{Hash: hashes[q.To-1], CompactRev: q.CompactRev}}
-		reply.Digest = digest.Report{Tables: reply.Hash.Hash, HasKeyspace: true, Since: q.Since}
+		reply.Digest = digest.Report{Tables: reply.Hash.Hash, Since: q.Since}
 		if reply.Hash.Hash == down || q.Kind == poll.AskReached {
 			reply.Err = io.EOF
 		}
@@ -110,8 +110,7 @@ func TestAQuarantineOutlastsTheLastEtcdUntilThereIsAnAlarm(t *testing.T) {
 	c, me := besideEtcd(t, Config{})
 	c.CompareAtStart(0)
 	respond(c, 0, [3]uint32{8, 7, 7})
-	me.Peers = []roster.Peer{{ID: 2, Cairn: true, Level: wire.Level2},
-		{ID: 3, Cairn: true, Level: wire.Level2}}
+	me.Peers = []roster.Peer{{ID: 2, Cairn: true}, {ID: 3, Cairn: true}}
 	c.CompareAtStart(time.Hour)
 	require.Equal(t, 2, respond(c, time.Hour, [3]uint32{8, 7, down}), "the digests")
 	require.True(t, c.Differs(), "a tie raises no alarm")
@@ -164,7 +163,7 @@ func TestAGuestComparesOnlyAtItsStart(t *testing.T) {
 
 func TestTheEtcdDecidesATieOfDigests(t *testing.T) {
 	c, me := besideEtcd(t, Config{})
-	me.Peers[1].Level = wire.Level2
+	me.Peers[1].Cairn = true
 	c.CompareAtStart(0)
 	require.Equal(t, 1, respond(c, 0, [3]uint32{8, 7, 7}), "the digests")
 	require.Equal(t, 3, respond(c, 0, [3]uint32{8, 7, 7}), "the keys")

@@ -68,7 +68,7 @@ func TestAMemberThatStaysIncomparableIsReported(t *testing.T) {
 
 func TestATieOfHashesWaitsForAConnectedMember(t *testing.T) {
 	c, me := amongCairns(t)
-	me.Peers[0].Level, me.Peers[1].Level = wire.Level1, wire.Level1 // without digests
+	me.Peers[0].Cairn, me.Peers[1].Cairn = false, false // so they are not asked for digests
 	alarms := 0
 	c.Propose = func(uint64, *pb.AlarmRequest) { alarms++ }
 	for try := range time.Duration(maxMisses) {

@@ -7,7 +7,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // lightCheck is the state of the regular comparison of digests, which reads no disk.
@@ -16,8 +15,6 @@ type lightCheck struct {
 	ended   time.Duration
 	since   uint64 // all members have remembered their writes behind this entry
 	tied    bool   // digests have differed without a majority
-	// older are the members whose digests lack the keyspace: etcds, and cairns up to 0.7.0.
-	older []cluster.ID
 
 	rev       int64  // of this member, at the last check
 	probedAt  uint64 // the applied index at the last AskReached
@@ -33,15 +30,15 @@ type digestResult struct {
 }
 
 // compareDigests compares the revisions, the recent writes, and the state that the hash of the
-// keyspace does not cover. Members below level 2 have no digest.
+// keyspace does not cover. An etcd has no digest.
 func (c *Checker) compareDigests(
 	now time.Duration, tries int, done func(time.Duration, digestResult),
 ) {
 	me := c.Self()
 	able := slices.DeleteFunc(me.Others(), func(id cluster.ID) bool {
-		return me.Peer(id).Level < wire.Level2
+		return !me.Peer(id).Cairn
 	})
-	everybody := me.AllHave(wire.Level2)
+	everybody := me.AllCairns()
 	report, _ := me.View.DigestReport(c.light.since, me.View.Applied) // a view has its own digest
 	q := poll.Question{Kind: poll.AskDigest, Since: report.Since, Index: me.View.Applied}
 	own := poll.Reply{Question: q, Digest: report, Hash: machine.KVHash{Rev: me.View.KV.Rev()}}
@@ -49,7 +46,7 @@ func (c *Checker) compareDigests(
 	c.ask(now, q, able, func(now time.Duration, all []poll.Reply) {
 		since := q.Since
 		for _, a := range all {
-			if a.Err == nil && a.Digest.HasKeyspace {
+			if a.Err == nil {
 				since = max(since, a.Digest.Since)
 			}
 		}
@@ -59,26 +56,11 @@ func (c *Checker) compareDigests(
 			return
 		}
 
-		c.noteOlder(all)
 		r := c.judgeDigests(own, all)
 		// A missing member may decide the tie later. That is no reason to stop all writes.
 		r.undecided = r.unclear && (!everybody || !r.complete)
 		done(now, r)
 	})
-}
-
-func (c *Checker) noteOlder(replies []poll.Reply) {
-	c.light.older = nil
-	for _, p := range c.Self().Peers {
-		if p.Etcd || (p.Cairn && p.Level < wire.Level2) {
-			c.light.older = append(c.light.older, p.ID)
-		}
-	}
-	for _, a := range replies {
-		if a.Err == nil && !a.Digest.HasKeyspace {
-			c.light.older = append(c.light.older, a.To)
-		}
-	}
 }
 
 // judgeDigests judges the two parts of the digests apart, because fewer members may have the second
@@ -90,7 +72,7 @@ func (c *Checker) judgeDigests(own poll.Reply, all []poll.Reply) digestResult {
 		tables[i].Hash = machine.KVHash{Hash: a.Digest.Tables}
 		keyspaces[i].Hash = machine.KVHash{Hash: a.Digest.Keyspace}
 		switch {
-		case a.Err != nil || !a.Digest.HasKeyspace || a.Digest.Since != own.Since:
+		case a.Err != nil || a.Digest.Since != own.Since:
 			keyspaces[i].Err = ErrNotCompared
 		case a.Digest.Keyspace == own.Digest.Keyspace:
 			r.placed = append(r.placed, a.To)
@@ -103,9 +85,7 @@ func (c *Checker) judgeDigests(own poll.Reply, all []poll.Reply) digestResult {
 	if c.callsForAction(ofTables) || len(ofKeyspaces.suspects()) == 0 {
 		r.verdict, r.own.Hash.Hash = ofTables, own.Digest.Tables
 	}
-	r.missed = slices.DeleteFunc(ofKeyspaces.missed, func(id cluster.ID) bool {
-		return slices.Contains(c.light.older, id)
-	})
+	r.missed = ofKeyspaces.missed
 	return r
 }
 
@@ -120,17 +100,17 @@ func (c *Checker) compareDigestsOften(now time.Duration) {
 		c.countMisses(&c.misses.digests, r.missed)
 		c.accuse(r.verdict, r.own.Hash)
 		c.followTie(r.verdict)
-		c.probeOlder(end, func() { l.running, l.ended = false, end })
+		c.probeEtcds(end, func() { l.running, l.ended = false, end })
 	})
 }
 
-// followTie has the hashes decide what the digests cannot. An older member has only hashes, and a
+// followTie has the hashes decide what the digests cannot. An etcd has only hashes, and a
 // member that comes back does not remember the writes before its start.
 func (c *Checker) followTie(v verdict) {
 	switch l := &c.light; {
 	case v.undecided && !v.explained && !l.tied:
 		l.tied = true
-		if len(l.older) > 0 {
+		if c.Self().BesideEtcd() {
 			c.deep.hurry()
 		}
 	case l.tied && v.complete && !v.unclear:
@@ -139,20 +119,26 @@ func (c *Checker) followTie(v verdict) {
 	}
 }
 
-// probeOlder asks the members without a digest of the keyspace for a revision that this one lacks.
+// probeEtcds asks the etcds, which have no digest, for a revision that this one lacks.
 // It waits for a pause of the writes: a member that has the revision reads all its data.
-func (c *Checker) probeOlder(now time.Duration, done func()) {
+func (c *Checker) probeEtcds(now time.Duration, done func()) {
 	l, v := &c.light, c.Self().View
 	rev, paused := v.KV.Rev(), l.rev == v.KV.Rev()
 	l.rev = rev
-	if !paused || len(l.older) == 0 || l.probedAt == v.Applied || l.doubtedAt == rev {
+	if !paused || !c.Self().BesideEtcd() || l.probedAt == v.Applied || l.doubtedAt == rev {
 		done()
 		return
 	}
 
 	l.probedAt = v.Applied
 	q := poll.Question{Kind: poll.AskReached, Rev: rev + 1, CompactRev: v.KV.CompactRev()}
-	c.ask(now, q, slices.Clone(l.older), func(_ time.Duration, all []poll.Reply) {
+	var etcds []cluster.ID
+	for _, p := range c.Self().Peers {
+		if p.Etcd {
+			etcds = append(etcds, p.ID)
+		}
+	}
+	c.ask(now, q, etcds, func(_ time.Duration, all []poll.Reply) {
 		reached := slices.ContainsFunc(all, func(a poll.Reply) bool { return a.Err == nil })
 		if reached && c.Self().View.KV.Rev() == rev {
 			l.doubtedAt = rev
@@ -166,8 +152,8 @@ func (c *Checker) probeOlder(now time.Duration, done func()) {
 func (c *Checker) compareState(now time.Duration, done func(time.Duration, poll.Reply, verdict)) {
 	c.compareDigests(now, compareTries, func(now time.Duration, r digestResult) {
 		acts := c.callsForAction(r.verdict)
-		olderMayDecide := r.undecided && len(c.light.older) > 0
-		if acts && !olderMayDecide {
+		etcdMayDecide := r.undecided && c.Self().BesideEtcd()
+		if acts && !etcdMayDecide {
 			done(now, r.own, r.verdict)
 			return
 		}

@@ -12,14 +12,13 @@ import (
 
 func TestOnlyADigestOfTheSameEntriesAccuses(t *testing.T) {
 	c, _ := amongCairns(t)
-	own := digest.Report{HasKeyspace: true, Keyspace: 7}
+	own := digest.Report{Keyspace: 7}
 	for name, x := range map[string]struct {
 		other digest.Report
 		want  []cluster.ID
 	}{
-		"other writes":  {digest.Report{HasKeyspace: true, Keyspace: 8}, []cluster.ID{3}},
-		"a later start": {digest.Report{HasKeyspace: true, Keyspace: 8, Since: 2}, nil},
-		"0.7.0":         {digest.Report{}, nil},
+		"other writes":  {digest.Report{Keyspace: 8}, []cluster.ID{3}},
+		"a later start": {digest.Report{Keyspace: 8, Since: 2}, nil},
 	} {
 		r := c.judgeDigests(poll.Reply{Digest: own}, []poll.Reply{
 			{Question: poll.Question{To: 2}, Digest: own},

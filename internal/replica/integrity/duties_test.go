@@ -10,7 +10,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/replica/roster"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // These tests are about when a member asks the others, and for what.
@@ -51,13 +50,15 @@ func TestTheHashOfACompactionIsComparedUntilAllHaveAnswered(t *testing.T) {
 	require.Equal(t, 1, r.leadFor(4*time.Minute, 9*time.Minute)[poll.AskHash])
 }
 
-func TestACompactionCostsAHashOnlyBesideAnOlderMember(t *testing.T) {
-	for level, hashes := range map[wire.Level]int{wire.CurrentLevel: 0, wire.Level1: 1} {
+func TestACompactionCostsAHashOnlyBesideAnEtcd(t *testing.T) {
+	for etcd, hashes := range map[bool]int{false: 0, true: 1} {
 		r := newRig(t, eachMinute)
-		r.me.Peers[1].Level = level
+		if etcd {
+			r.withEtcd()
+		}
 		r.putAndCompact()
 		r.putAndCompact()
-		require.Equal(t, hashes, r.leadFor(0, 5*time.Minute)[poll.AskHash], level)
+		require.Equal(t, hashes, r.leadFor(0, 5*time.Minute)[poll.AskHash], etcd)
 	}
 }
 
@@ -66,9 +67,8 @@ func TestDigestsAreComparedAgainForAMemberThatHasStartedLater(t *testing.T) {
 		alter  func(*poll.Reply)
 		rounds int
 	}{
-		"again and again":    {func(*poll.Reply) {}, compareTries},
-		"with an error":      {func(a *poll.Reply) { a.Err = io.EOF }, 1},
-		"without a keyspace": {func(a *poll.Reply) { a.Digest.HasKeyspace = false }, 1},
+		"again and again": {func(*poll.Reply) {}, compareTries},
+		"with an error":   {func(a *poll.Reply) { a.Err = io.EOF }, 1},
 	} {
 		r, rounds := newRig(t, eachMinute), 0
 		r.alter = func(a *poll.Reply) {
@@ -82,25 +82,16 @@ func TestDigestsAreComparedAgainForAMemberThatHasStartedLater(t *testing.T) {
 	}
 }
 
-func TestWhichMembersAreOlder(t *testing.T) {
-	r := newRig(t, eachMinute)
-	r.me.Peers = []roster.Peer{{ID: 2, Etcd: true}, {ID: 3, Cairn: true, Level: wire.Level1},
-		{ID: 4, Cairn: true, Level: wire.Level2}, {ID: 5}}
-	r.noteOlder([]poll.Reply{{Question: poll.Question{To: 6}},
-		{Question: poll.Question{To: 7}, Err: io.EOF}})
-	require.Equal(t, []cluster.ID{2, 3, 6}, r.light.older)
-}
-
-func TestAnOlderMemberIsProbedOnceForEachPauseOfTheWrites(t *testing.T) {
+func TestAnEtcdIsProbedOnceForEachPauseOfTheWrites(t *testing.T) {
 	r := newRig(t, eachMinute)
 	probes := func() int {
-		r.probeOlder(0, func() {})
+		r.probeEtcds(0, func() {})
 		return r.settle(0)[poll.AskReached]
 	}
 	r.put()
-	require.Zero(t, probes()+probes(), "no member is older")
+	require.Zero(t, probes()+probes(), "no member is an etcd")
 
-	r.light.older = []cluster.ID{2}
+	r.me.Peers[0] = roster.Peer{ID: 2, Etcd: true}
 	r.put()
 	require.Equal(t, []int{0, 1, 0}, []int{probes(), probes(), probes()})
 	require.False(t, r.deep.urgent, "it lacks the next revision")
@@ -122,10 +113,12 @@ func TestAnOlderMemberIsProbedOnceForEachPauseOfTheWrites(t *testing.T) {
 	require.Zero(t, probes(), "one doubt for each revision")
 }
 
-func TestOnlyAnOlderMemberCanDecideATieOfDigests(t *testing.T) {
-	for level, decides := range map[wire.Level]bool{wire.CurrentLevel: false, wire.Level1: true} {
+func TestOnlyAnEtcdCanDecideATieOfDigests(t *testing.T) {
+	for _, etcd := range []bool{false, true} {
 		r := newRig(t, eachMinute)
-		r.me.Peers[1].Level = level
+		if etcd {
+			r.withEtcd().me.View = withLearner(t, 1, true) // only a guest acts on a tie there
+		}
 		r.alter = func(a *poll.Reply) {
 			a.Digest.Tables++
 			if a.Kind == poll.AskDigest {
@@ -134,11 +127,11 @@ func TestOnlyAnOlderMemberCanDecideATieOfDigests(t *testing.T) {
 		}
 		var result verdict
 		r.compareState(0, func(_ time.Duration, _ poll.Reply, v verdict) { result = v })
-		require.Equal(t, decides, r.settle(0)[poll.AskHash] > 0)
+		require.Equal(t, etcd, r.settle(0)[poll.AskHash] > 0)
 		require.True(t, result.unclear, "equal hashes do not end the tie")
 
 		r.followTie(result)
-		require.Equal(t, decides, r.deep.urgent)
+		require.Equal(t, etcd, r.deep.urgent)
 	}
 }
 
@@ -148,7 +141,7 @@ func TestHashesAreComparedAgainOnlyIfTheyProveNothing(t *testing.T) {
 		err     error
 		rounds  int
 	}{
-		"the hash decides":         {true, nil, 1},
+		"the hash etcd":            {true, nil, 1},
 		"at the start's revision":  {false, nil, 2},
 		"the member is always off": {true, io.EOF, compareTries},
 	} {

@@ -88,7 +88,7 @@ func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
 		case a.Newest != poll.Same:
 			theirs = vote{newest: a.Newest}
 		case a.Hash.Hash == own.WithoutRaise() || anyMatches:
-			theirs = mine // a cairn tells its hash without the raise, and an etcd with it
+			theirs = mine // beside 0.9.0, a cairn tells its hash without the raise
 		}
 		votes[theirs] = append(votes[theirs], a.To)
 		v.againstEtcd = v.againstEtcd || (theirs != mine && c.Self().Peer(a.To).Etcd)
@@ -147,14 +147,13 @@ func (c *Checker) EndAlarmsOfRemoved() {
 }
 
 // compareCompactions compares the hash from before the last compaction. A member reads all its data
-// for that hash, so it asks only beside older members, which have no light check, or if it has read
-// them anyway.
+// for that hash, so it asks only beside an etcd, which has no light check, or if it has read them
+// anyway.
 func (c *Checker) compareCompactions(now time.Duration) {
 	me := c.Self()
 	last := me.View.LastCompaction()
-	besideOlder := me.SparesEtcd() || len(c.light.older) > 0
 	if c.cfg.CompareEvery <= 0 || c.comparing || now-c.lastHashes < c.cfg.CompareEvery ||
-		last.To <= c.comparedTo || (!last.Hashed && !besideOlder) {
+		last.To <= c.comparedTo || (!last.Hashed && !me.SparesEtcd()) {
 		return
 	}
 

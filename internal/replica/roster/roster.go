@@ -36,12 +36,6 @@ type Peer struct {
 	ActiveSince time.Duration
 }
 
-// Level0 reports whether the member runs a cairn of protocol level 0.
-func (p Peer) Level0() bool { return p.Cairn && p.Level == wire.Level0 }
-
-// Level3 reports whether the member knows histories and autopilot.
-func (p Peer) Level3() bool { return p.Level >= wire.Level3 }
-
 // Current reports whether the member has the level of this program.
 func (p Peer) Current() bool { return p.Level >= wire.CurrentLevel }
 
@@ -123,11 +117,9 @@ func (r Roster) AllOthers(ok func(Peer) bool) bool {
 	})
 }
 
-// AllHave reports whether all members have announced a level above 0, or a higher one. Ask it
-// before you propose a form of entry that needs this level.
-func (r Roster) AllHave(level wire.Level) bool {
-	return r.AllOthers(func(p Peer) bool { return p.Level >= level })
-}
+// AllCairns reports whether each other member is known to run cairn. Unlike OnlyCairns, it also
+// waits for one that has never started.
+func (r Roster) AllCairns() bool { return r.AllOthers(func(p Peer) bool { return p.Cairn }) }
 
 // Connected reports whether a member has been connected all the time since a moment.
 func (r Roster) Connected(id cluster.ID, since time.Duration) bool {

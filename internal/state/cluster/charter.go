@@ -36,7 +36,7 @@ type Removal string
 // The values of Removal. Without one, the place of the member stays open: autopilot and a forced
 // recovery remove members that are to be replaced.
 const (
-	// Shrinks lowers the size. A joiner with a longer list raises it again, as in release 0.4.0.
+	// Shrinks lowers the size. A joiner with a longer list raises it again.
 	Shrinks Removal = "shrinks"
 	// ForGood also outdates each list that names the member.
 	ForGood Removal = "forGood"

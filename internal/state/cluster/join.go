@@ -27,21 +27,21 @@ type Presence struct {
 	Token string `json:"token"`
 	// List is a checksum of --initial-cluster, on a joiner that may found a cluster.
 	List string `json:"list,omitempty"`
-	// Seen is the cluster that a joiner has seen at work. Release 0.4.0 does not send it.
+	// Seen is the cluster that a joiner has seen at work.
 	Seen ID `json:"seen,omitempty"`
-	// Knows has peer URLs of possible members and spares. Release 0.5.0 does not send it.
+	// Knows has peer URLs of possible members and spares.
 	Knows []string `json:"knows,omitempty"`
 
 	// The other fields are empty on a joiner.
 	Cluster ID               `json:"cluster,omitempty"`
 	Members []Member         `json:"members,omitempty"`
 	Holds   history.Position `json:"holds,omitzero"`
-	// ClusterToken is Charter.Token. Release 0.4.0 does not send it.
+	// ClusterToken is Charter.Token.
 	ClusterToken string `json:"clusterToken,omitempty"`
-	// Last is the last entry in the log, committed or not. Release 0.4.0 does not send it.
+	// Last is the last entry in the log, committed or not.
 	Last Progress `json:"last,omitzero"`
 	// Dropped has the peer URLs that this member has removed by force and still calls, and those
-	// that it had itself at that time. Release 0.7.0 does not send it.
+	// that it had itself at that time.
 	Dropped []string `json:"dropped,omitempty"`
 	// Met are the members of which it knows that they have had a log.
 	Met []ID `json:"met,omitempty"`
@@ -73,12 +73,12 @@ type JoinRequest struct {
 	Listed bool `json:"listed,omitempty"`
 	// Size is the number of voters up to which it joins, also beyond Charter.Size.
 	Size int `json:"size"`
-	// SizeFrom has the peer URLs in its list, if that has given the Size. Release 0.4.0 ignores it.
+	// SizeFrom has the peer URLs in its list, if that has given the Size.
 	SizeFrom []string `json:"sizeFrom,omitempty"`
 	// Claim is the last JoinResponse.Claim, which the joiner has stored.
 	Claim               int   `json:"claim,omitempty"`
 	ReplaceAfterSeconds int64 `json:"replaceAfter"`
-	// Readiness is a doctor.Readiness. No decision depends on it, and release 0.4.0 ignores it.
+	// Readiness is a doctor.Readiness. No decision depends on it.
 	Readiness json.RawMessage `json:"readiness,omitempty"`
 }
 

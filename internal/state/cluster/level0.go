@@ -10,34 +10,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// A member of protocol level 0 reads two kinds of entries differently from later levels:
+// FromOldLog returns entries that have the effect here that they had on protocol level 0. That
+// level took an index of the v2 API for each change of the members, of their URLs and of the
+// cluster version. Later levels do so only for a marked change.
 //
-//   - It skips a v2 request that is wrapped in a Range.
-//   - It takes an index of the v2 API for each change of the members, of their URLs and of the
-//     cluster version. Later levels do so only for a marked change.
-//
-// The functions below translate entries, so that they have the same effect on both sides. They
-// never change their arguments.
-
-// ToLevel0 returns entries in the form that level 0 reads.
-func ToLevel0(entries []*raftpb.Entry) []*raftpb.Entry {
-	return translate(entries, func(e *raftpb.Entry) []byte {
-		if e.GetType() != raftpb.EntryNormal || wire.FirstKind(e.GetData()) != wire.KindRange {
-			return nil
-		}
-		c, err := wire.ParseCommand(e.GetData())
-		if err != nil || c.Kind != wire.KindV2 {
-			return nil
-		}
-		return wire.AppendLevel0V2(nil, &c)
-	})
-}
-
-// FromLevel0 returns entries that have the effect here that they have on level 0.
-func FromLevel0(entries []*raftpb.Entry) []*raftpb.Entry { return translate(entries, counted) }
-
-// FromOldLog is FromLevel0 for the part of a log that level 0 has written. Such a log has no number
-// that says so. But only level 0 writes v2 requests without a Range, and it writes no Range.
+// A log has no number that says which part level 0 has written. But only level 0 writes v2 requests
+// without a Range, and it writes no Range.
 func FromOldLog(entries []*raftpb.Entry) []*raftpb.Entry {
 	end := 0
 	for i, e := range entries {
@@ -57,17 +35,9 @@ func FromOldLog(entries []*raftpb.Entry) []*raftpb.Entry {
 	if end == 0 {
 		return entries
 	}
-	return append(FromLevel0(entries[:end]), entries[end:]...)
-}
-
-// Uncounted reports whether an entry takes an index of the v2 API only on level 0.
-func Uncounted(e *raftpb.Entry) bool { return counted(e) != nil }
-
-// translate replaces the data of the entries for which data does not return nil.
-func translate(entries []*raftpb.Entry, data func(*raftpb.Entry) []byte) []*raftpb.Entry {
 	entries = slices.Clone(entries)
-	for i, e := range entries {
-		if b := data(e); b != nil {
+	for i, e := range entries[:end] {
+		if b := counted(e); b != nil {
 			entries[i] = &raftpb.Entry{Type: e.Type, Term: e.Term, Index: e.Index, Data: b}
 		}
 	}

@@ -4,8 +4,6 @@ package digest
 type Report struct {
 	// Tables covers the v2 keys, the leases, the users and the limits.
 	Tables uint32
-	// HasKeyspace is false for the releases up to 0.7.0, which tell only Tables.
-	HasKeyspace bool
 	// Keyspace covers the revision, the compaction, and what the entries behind Since have written.
 	Keyspace uint32
 	Since    uint64

@@ -40,5 +40,5 @@ func (v *View) DigestReport(since, index uint64) (digest.Report, error) {
 	if !ok {
 		return digest.Report{}, wire.ErrCompacted
 	}
-	return digest.Report{Tables: tables, HasKeyspace: true, Keyspace: keyspace, Since: from}, nil
+	return digest.Report{Tables: tables, Keyspace: keyspace, Since: from}, nil
 }

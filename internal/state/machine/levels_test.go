@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/membershippb"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -155,6 +156,16 @@ func TestCorruptMinorityStopsWritesOnlyBesideEtcd(t *testing.T) {
 	require.True(t, m.reopened().View().BesideEtcd)
 }
 
+// withoutRange returns a v2 request in the form of level 0.
+func withoutRange(t *testing.T, data []byte) []byte {
+	c, err := wire.ParseCommand(data)
+	require.NoError(t, err)
+	b := protowire.AppendTag(nil, protowire.Number(wire.KindV2), protowire.BytesType)
+	header, err := proto.Marshal(&pb.InternalRaftRequest{Header: &pb.RequestHeader{ID: c.ID}})
+	require.NoError(t, err)
+	return append(protowire.AppendBytes(b, c.Body), header...)
+}
+
 // The name of an in-order key depends on the indexes that changes of the cluster have taken.
 func TestLogOfLevel0KeepsItsV2Indexes(t *testing.T) {
 	for name, level0 := range map[string]bool{"00000000000000000007": true,
@@ -167,7 +178,8 @@ func TestLogOfLevel0KeepsItsV2Indexes(t *testing.T) {
 				&membershippb.ClusterMemberAttrSetRequest{Member_ID: 1}),
 			v2Entry(wire.V2Post, "/1/queue", "job"))
 		if level0 {
-			entries = cluster.ToLevel0(entries)
+			entries[0].Data = withoutRange(t, entries[0].Data)
+			entries[3].Data = withoutRange(t, entries[3].Data)
 		}
 		require.NoError(t, m.Replay(cluster.FromOldLog(entries)))
 		_, err := m.View().Tree.Get("/queue/" + name)

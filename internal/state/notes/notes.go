@@ -12,10 +12,9 @@ type Notes struct {
 	// from an operator.
 	RaisedNoSpace bool `json:"raisedNoSpace,omitempty"`
 	// ReachedIndexLimit is the limit that the member's index has reached, until it has room again.
-	// Release 0.7.0 ignores it.
 	ReachedIndexLimit int64 `json:"reachedIndexLimit,omitempty"`
 	// CheckedAt is when the member has last verified its files, in seconds since 1970. Before its
-	// first check, it is the time of a start. The releases up to 0.8.0 ignore it.
+	// first check, it is the time of a start.
 	CheckedAt int64 `json:"checkedAt,omitempty"`
 }
 

@@ -66,7 +66,7 @@ type Config struct {
 // index of the log. An exact token has the index of the login, and an early one the index before.
 type Peers struct {
 	Early   bool // a member accepts only early tokens, as etcd does since 3.5.3
-	Exact   bool // a member accepts only exact tokens, as older etcds and cairn 0.4.0 do
+	Exact   bool // a member accepts only exact tokens, as older etcds do
 	Unknown bool // a member has not connected yet. Others may know it, and issue early tokens
 }
 
