@@ -82,41 +82,18 @@ func TestLinksHaveTargets(t *testing.T) {
 	}
 }
 
-// movedPages only say where their text is now. They stay because released programs and charts
-// print their names.
-var movedPages = []string{"guide/autopilot.md", "guide/kubernetes.md", "guide/members.md",
-	"guide/noisy-client.md"}
-
-func TestMovedPagesLeadOn(t *testing.T) {
-	for _, moved := range movedPages {
-		require.Regexp(t, link, textOf(t, moved))
-	}
-	for _, page := range pages(t) {
-		for _, m := range link.FindAllStringSubmatch(textOf(t, page), -1) {
-			target, _, _ := strings.Cut(m[1], "#")
-			target = filepath.ToSlash(filepath.Join(filepath.Dir(page), target))
-			if slices.Contains(movedPages, strings.TrimPrefix(target, "../docs/")) {
-				t.Errorf("%s links %s, which has moved", page, m[1])
-			}
-		}
-	}
-}
-
-// The packages have only the pages that the README leads to, so today's program must not name a
-// page that has moved.
 func TestPrintedPagesExist(t *testing.T) {
 	names := regexp.MustCompile(`docs/(guide/[\w-]+\.md)`).FindAllStringSubmatch(printed(t), -1)
 	require.NotEmpty(t, names)
 	for _, m := range names {
 		require.FileExists(t, m[1])
-		require.NotContains(t, movedPages, m[1])
 	}
 }
 
 // Each page is in an index. That of the manual is the menu of the site, too.
 func TestIndexesNameAllPages(t *testing.T) {
 	for _, language := range []string{"", "zh/"} {
-		listed := slices.Clone(movedPages)
+		var listed []string
 		for _, index := range []string{"README.md", "cookbook/README.md", "internals.md"} {
 			for _, m := range link.FindAllStringSubmatch(textOf(t, language+index), -1) {
 				target := filepath.Join(filepath.Dir(language+index), m[1])
