@@ -15,18 +15,14 @@ import (
 // lockDirectory keeps other cairns out of a directory, if its file system has locks. The result
 // closes dir.
 //
-// Releases up to 0.7.0 know only the lock of the directory itself. They would also take a lock file
-// that a crash has left for data. So the file is made only if the user has the directory's lock, as
-// below "flock DIR". That lock then keeps those releases out.
+// The lock is that of a file. The lock of the directory itself is for 0.9.0, which makes the
+// file only below "flock DIR". It also serves where nobody can make the file, as on a full disk.
 func lockDirectory(fs vfs.FS, dir vfs.File, path string) (io.Closer, error) {
 	fd := int(dir.Fd())
 	err := tryLock(fd, unix.LOCK_EX)
+	hasDirectory := err == nil
 	switch {
-	case err == nil:
-		_, err = os.Lstat(path) // its holder may have outlived the user's lock
-		if vfs.IsNotExist(err) {
-			return dir, nil
-		}
+	case hasDirectory:
 	case !errors.Is(err, unix.EWOULDBLOCK):
 		return dir, nil
 	case !lockedByUser(fd):
@@ -35,6 +31,9 @@ func lockDirectory(fs vfs.FS, dir vfs.File, path string) (io.Closer, error) {
 
 	file, err := fs.OpenReadWrite(path, vfs.Unspecified)
 	if err != nil {
+		if _, missing := os.Lstat(path); hasDirectory && vfs.IsNotExist(missing) {
+			return dir, nil
+		}
 		return nil, err
 	}
 	err = lockNamed(int(file.Fd()), path)
