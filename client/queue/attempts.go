@@ -24,16 +24,14 @@ const counterInfix = "attempts/"
 func (q Queue) counterKey(id string) string { return q.Name + claims + counterInfix + id }
 
 // splitClaims sorts the keys below NAME.taken/ into claims and counters, by the IDs of their tasks.
-func (q Queue) splitClaims(
-	kvs []*mvccpb.KeyValue,
-) (taken map[string]bool, counters map[string]*mvccpb.KeyValue) {
-	taken, counters = map[string]bool{}, map[string]*mvccpb.KeyValue{}
+func (q Queue) splitClaims(kvs []*mvccpb.KeyValue) (taken, counters map[string]*mvccpb.KeyValue) {
+	taken, counters = map[string]*mvccpb.KeyValue{}, map[string]*mvccpb.KeyValue{}
 	for _, kv := range kvs {
 		name := strings.TrimPrefix(string(kv.Key), q.Name+claims)
 		if id, ok := strings.CutPrefix(name, counterInfix); ok && kv.Lease == 0 {
 			counters[id] = kv
 		} else {
-			taken[name] = true
+			taken[name] = kv
 		}
 	}
 	return taken, counters

@@ -1,6 +1,7 @@
 // Package queue hands out tasks to processes. A task stays in the queue until somebody has done it:
 // if a process dies, another one gets its task. A process gives a failed task back with Release.
-// Task.Attempts lets it give up a task that fails each time, or that kills its workers.
+// Task.Attempts lets it set aside a task that fails each time, or that kills its workers. The
+// commands of "cairn queue" share a queue with this package.
 //
 // The items are those of recipe.Queue. But that one does not know who works on an item, so do not
 // take items with both.
@@ -12,9 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"regexp"
-	"strconv"
-	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -23,14 +21,11 @@ import (
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/internal/session"
 	"github.com/cairn-kv/cairn/internal/base/clock"
-	"github.com/cairn-kv/cairn/internal/wire/paging"
 )
 
 // ErrTaken is returned by Task.Done and Task.Release if this process no longer has the task.
 // Another one may have it, or may have done it.
 var ErrTaken = errors.New("another process has the task")
-
-const firstTasks = 10 // read to find one that is free
 
 // claims is the end of the prefix below which processes note the tasks that they work on.
 const claims = ".taken/"
@@ -56,11 +51,12 @@ type Task struct {
 	// counts, too. The death of a worker does not.
 	Failures int
 
-	q       Queue
+	w       *worker
 	key     string
 	guard   client.Cmp // holds while the task is ours
 	claim   string
 	counter string // the key that stores Attempts
+	ended   func() // tells the worker, once
 }
 
 // Add adds a task.
@@ -88,7 +84,7 @@ func (q Queue) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 			s, err := session.New(ctx, q.Client, q.TTL)
 			if err == nil {
 				started = true
-				if err = q.work(ctx, s, yield); err == nil {
+				if err = newWorker(q, s).work(ctx, yield); err == nil {
 					return
 				}
 			}
@@ -101,140 +97,11 @@ func (q Queue) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 	}
 }
 
-// work hands out tasks with one session. It returns nil if the worker has left its loop.
-func (q Queue) work(
-	ctx context.Context, s *concurrency.Session, yield func(*Task, error) bool,
-) error {
-	defer session.End(s) // gives back what is not done
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(s.Ctx(), cancel)()
-	for {
-		task, err := q.take(ctx, s.Lease())
-		if q.pauseAfter(ctx, err) {
-			continue
-		}
-		if err != nil || !yield(task, nil) {
-			return err
-		}
-	}
-}
+// Session returns the session of the worker. The task is the worker's while that lasts.
+func (t *Task) Session() *concurrency.Session { return t.w.s }
 
-// pauseAfter waits and returns true if a call may succeed later with the same lease. A new lease
-// would give back the tasks that the worker still has.
-func (q Queue) pauseAfter(ctx context.Context, err error) bool {
-	return session.Transient(q.Client, err) && !errors.Is(err, rpctypes.ErrLeaseNotFound) &&
-		ctx.Err() == nil && clock.Sleep(ctx, session.RetryPause) == nil
-}
-
-// nestedTask matches the tasks and claims of the queue a/b among the keys of the queue a.
-var nestedTask = regexp.MustCompile(`/\d{19}$`)
-
-// take claims the oldest task that nobody has. It waits if there is none.
-func (q Queue) take(ctx context.Context, lease client.LeaseID) (*Task, error) {
-	for {
-		task, rev, err := q.takeIfFree(ctx, lease)
-		if task != nil || err != nil {
-			return task, err
-		}
-		if err := q.awaitChange(ctx, rev+1); err != nil {
-			return nil, err
-		}
-	}
-}
-
-// takeIfFree reads the queue page by page. Without a task, rev is the revision of the first page.
-func (q Queue) takeIfFree(ctx context.Context, lease client.LeaseID) (_ *Task, rev int64, _ error) {
-	prefix := q.Name + "/"
-	toEnd := client.WithRange(client.GetPrefixRangeEnd(prefix))
-	for from, limit := prefix, firstTasks; ; {
-		resp, err := paging.Read(int64(limit), func(limit int64) (*client.TxnResponse, error) {
-			return q.Client.Txn(ctx).Then(client.OpGet(from, toEnd, client.WithLimit(limit)),
-				client.OpGet(q.Name+claims, client.WithPrefix())).Commit()
-		})
-		if err != nil {
-			return nil, 0, err
-		}
-		taken, counters := q.splitClaims(resp.Responses[1].GetResponseRange().Kvs)
-		rev, limit = cmp.Or(rev, resp.Header.Revision), len(taken)+firstTasks
-		page := resp.Responses[0].GetResponseRange()
-		if err := q.deleteCounters(ctx, orphans(counters, prefix, from, page)); err != nil {
-			return nil, 0, err
-		}
-		for _, kv := range page.Kvs {
-			id := strings.TrimPrefix(string(kv.Key), prefix)
-			from = string(kv.Key) + "\x00"
-			if nestedTask.MatchString(id) {
-				from = prefix + nestedTask.ReplaceAllString(id, "/:") // after all digits
-			} else if !taken[id] {
-				t := &Task{ID: id, Value: string(kv.Value), q: q, key: string(kv.Key),
-					Attempts: attempts(kv, counters[id]) + 1, Failures: int(kv.Version) - 1,
-					claim: q.Name + claims + id, counter: q.counterKey(id)}
-				t, err = t.tryClaim(ctx, lease, kv.ModRevision, counters[id].GetModRevision())
-				if t != nil || err != nil {
-					return t, 0, err
-				}
-			}
-		}
-		if !page.More {
-			return nil, rev, nil
-		}
-	}
-}
-
-// tryClaim returns t, or nil if another worker was faster. The revisions are those of the task and
-// its counter, as they were read. A request without a response may have made the claim, so the
-// lease of the claim decides.
-func (t *Task) tryClaim(
-	ctx context.Context, lease client.LeaseID, taskRev, counterRev int64,
-) (*Task, error) {
-	for {
-		resp, err := t.q.Client.Txn(ctx).
-			If(client.Compare(client.ModRevision(t.key), "=", taskRev),
-				client.Compare(client.ModRevision(t.counter), "=", counterRev),
-				client.Compare(client.Version(t.claim), "=", 0)).
-			Then(client.OpPut(t.claim, "", client.WithLease(lease)),
-				client.OpPut(t.counter, strconv.Itoa(t.Attempts))).
-			Else(client.OpGet(t.claim)).Commit()
-		if t.q.pauseAfter(ctx, err) {
-			continue
-		} else if err != nil {
-			return nil, err
-		}
-		rev := resp.Header.Revision
-		if !resp.Succeeded {
-			kvs := resp.Responses[0].GetResponseRange().GetKvs()
-			if len(kvs) == 0 || kvs[0].Lease != int64(lease) {
-				return nil, nil
-			}
-			rev = kvs[0].ModRevision
-		}
-		t.guard = client.Compare(client.ModRevision(t.claim), "=", rev)
-		return t, nil
-	}
-}
-
-// awaitChange waits for a new task, or for one that somebody gives back.
-func (q Queue) awaitChange(ctx context.Context, rev int64) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	added := q.Client.Watch(ctx, q.Name+"/", client.WithPrefix(), client.WithRev(rev),
-		client.WithFilterDelete())
-	back := q.Client.Watch(ctx, q.Name+claims, client.WithPrefix(), client.WithRev(rev),
-		client.WithFilterPut())
-	var resp client.WatchResponse
-	select {
-	case resp = <-added:
-	case resp = <-back:
-	}
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if err := resp.Err(); err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
-		return err
-	}
-	return nil
-}
+// AwaitLoss returns when this process no longer has the task, or when ctx has ended.
+func (t *Task) AwaitLoss(ctx context.Context) { session.AwaitLoss(ctx, t.w.s, t.guard) }
 
 // Done removes the task and carries out ops, in one transaction. So there is one result, however
 // many processes have worked on the task. If another one was faster, nothing happens and the error
@@ -250,9 +117,13 @@ func (t *Task) Done(ctx context.Context, ops ...client.Op) error {
 
 // commit carries out ops if this process still has the task.
 func (t *Task) commit(ctx context.Context, ops ...client.Op) error {
-	resp, err := t.q.Client.Txn(ctx).If(t.guard).Then(ops...).Commit()
-	if err == nil && !resp.Succeeded {
+	resp, err := t.w.q.Client.Txn(ctx).If(t.guard).Then(ops...).Commit()
+	if err != nil {
+		return err
+	}
+	t.ended()
+	if !resp.Succeeded {
 		return ErrTaken
 	}
-	return err
+	return nil
 }

@@ -16,9 +16,12 @@ const (
 	longestBackoff = 5 * time.Minute
 )
 
+// pausedClaim is the value of a claim after Release. Only List reads it.
+const pausedClaim = "paused"
+
 // Release gives back a task that has failed, and does not wait. The workers go on with other tasks.
 // After 2 s, any of them gets this one again, with the same ID. That pause doubles with each
-// failure, up to 5 minutes. To give a task up after some Attempts, call Done instead.
+// failure, up to 5 minutes. To give a task up after some Attempts, call SetAside instead.
 //
 // If this process no longer has the task, nothing happens and the error is ErrTaken. After another
 // error, it may still have it: call Release again, or leave the loop.
@@ -31,12 +34,12 @@ func (t *Task) Release(ctx context.Context) error {
 	for doublings := t.Failures; ; doublings++ {
 		// The claim moves to a lease that nobody renews. To each worker, also one without Release,
 		// the pause thus looks like the claim of a dead process, and needs no clock.
-		pause, err := t.q.Client.Grant(ctx, ttl.Seconds(backoff(doublings)))
+		pause, err := t.w.q.Client.Grant(ctx, ttl.Seconds(backoff(doublings)))
 		if err != nil {
 			return err
 		}
 
-		err = t.commit(ctx, count, client.OpPut(t.claim, "", client.WithLease(pause.ID)))
+		err = t.commit(ctx, count, client.OpPut(t.claim, pausedClaim, client.WithLease(pause.ID)))
 		if !errors.Is(err, rpctypes.ErrLeaseNotFound) { // else the call took longer than the pause
 			return err
 		}

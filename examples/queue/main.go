@@ -76,7 +76,7 @@ func work(ctx context.Context, mails queue.Queue) error {
 func handle(ctx context.Context, task *queue.Task) (outcome string, _ error) {
 	// This check comes before the work, because the task may have killed its earlier workers.
 	if task.Attempts > 3 {
-		return "given up:", task.Done(ctx, client.OpPut("failed/"+task.ID, task.Value))
+		return "given up:", task.SetAside(ctx) // until "cairn queue retry"
 	}
 	fmt.Println("working on", task.Value)
 	if err := send(task.Value); err != nil {

@@ -1,0 +1,96 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"sync"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/concurrency"
+)
+
+// choice is a task that was free at a search.
+type choice struct {
+	id      string
+	task    *mvccpb.KeyValue
+	counter *mvccpb.KeyValue // may be nil
+}
+
+func (q Queue) claimKey(id string) string { return q.Name + claims + id }
+
+func (q Queue) idOf(task *mvccpb.KeyValue) string {
+	return strings.TrimPrefix(string(task.Key), q.Name+"/")
+}
+
+// claimFirst takes the first of some tasks that is still free. It returns nil if other workers were
+// faster.
+//
+// A request without a response may have made a claim, or may still make it. For one task, the
+// request is repeated, and the lease of the claim decides. For several, a repetition could take a
+// second task, so the session ends. Therefore a worker that has open tasks names only one.
+func (w *worker) claimFirst(ctx context.Context, free []choice) (*Task, error) {
+	if w.open.Load() > 0 {
+		free = free[:1]
+	}
+	for {
+		free = free[:min(len(free), w.rivalry.choices)]
+		holds, take, otherwise := w.claimOf(free)
+		resp, err := w.q.Client.Txn(ctx).If(holds...).Then(take...).Else(otherwise).Commit()
+		switch several := len(free) > 1; {
+		case err == nil:
+			return w.claimed(free, (*pb.TxnResponse)(resp)), nil
+		case several && errors.Is(err, rpctypes.ErrTooManyOps):
+			w.rivalry.choices, w.rivalry.mostChoices = len(free)/2, len(free)/2
+		case several && client.OutcomeUnknown(err):
+			return nil, concurrency.ErrSessionExpired
+		case !w.pauseAfter(ctx, err):
+			return nil, err
+		}
+	}
+}
+
+// claimOf returns a transaction that claims the first task, or else goes on with the next one. If
+// none is free, it reads the claim of the last one.
+func (w *worker) claimOf(free []choice) (holds []client.Cmp, take []client.Op, _ client.Op) {
+	c := free[0]
+	claim, counter := w.q.claimKey(c.id), w.q.counterKey(c.id)
+	holds = []client.Cmp{client.Compare(client.Version(claim), "=", 0),
+		client.Compare(client.ModRevision(string(c.task.Key)), "=", c.task.ModRevision),
+		client.Compare(client.ModRevision(counter), "=", c.counter.GetModRevision())}
+	take = []client.Op{client.OpPut(claim, "", client.WithLease(w.s.Lease())),
+		client.OpPut(counter, strconv.Itoa(attempts(c.task, c.counter)+1))}
+	if len(free) == 1 {
+		return holds, take, client.OpGet(claim)
+	}
+	nextHolds, nextTake, otherwise := w.claimOf(free[1:])
+	return holds, take, client.OpTxn(nextHolds, nextTake, []client.Op{otherwise})
+}
+
+// claimed returns the task that the transaction of claimOf has taken, or nil.
+func (w *worker) claimed(free []choice, resp *pb.TxnResponse) *Task {
+	place, rev := 0, resp.Header.Revision
+	for ; !resp.Succeeded && place < len(free)-1; place++ {
+		resp = resp.Responses[0].GetResponseTxn()
+	}
+	if !resp.Succeeded {
+		kvs := resp.Responses[0].GetResponseRange().GetKvs()
+		if len(kvs) == 0 || kvs[0].Lease != int64(w.s.Lease()) {
+			return nil
+		}
+		rev = kvs[0].ModRevision
+	}
+	w.rivalry.won(place)
+	w.open.Add(1)
+	c := free[place]
+	claim := w.q.claimKey(c.id)
+	return &Task{ID: c.id, Value: string(c.task.Value), Attempts: attempts(c.task, c.counter) + 1,
+		Failures: int(c.task.Version) - 1, w: w, key: string(c.task.Key), claim: claim,
+		counter: w.q.counterKey(c.id), guard: client.Compare(client.ModRevision(claim), "=", rev),
+		ended: sync.OnceFunc(func() { w.open.Add(-1) })}
+}

@@ -1,0 +1,70 @@
+package queue
+
+import (
+	"context"
+	"iter"
+	"strings"
+
+	"github.com/cairn-kv/cairn/client"
+)
+
+// State says what a task waits for.
+type State string
+
+// The states of a task.
+const (
+	Waiting State = "waiting" // for a worker
+	Taken   State = "taken"   // by a worker, which may have died within the last TTL
+	Paused  State = "paused"  // after Release
+	Aside   State = "failed"  // after SetAside, until Retry
+)
+
+// Entry is a task as List shows it.
+type Entry struct {
+	ID    string
+	Value string
+	State State
+	// Attempts is how often workers have got the task. It is 0 for one that is set aside.
+	Attempts int
+}
+
+// List iterates over the tasks that are not done, as they were at one revision: first those of the
+// queue in their order, and then those that are set aside. After an error it ends.
+func (q Queue) List(ctx context.Context) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		resp, err := q.Client.Do(ctx, client.OpGet(q.Name+claims, client.WithPrefix()))
+		if err != nil {
+			yield(Entry{}, err)
+			return
+		}
+		taken, counters := q.splitClaims(resp.Get().Kvs)
+		for _, prefix := range []string{q.Name + "/", q.AsidePrefix()} {
+			for kv, err := range q.Client.Prefix(ctx, prefix,
+				client.WithRev(resp.Get().Header.Revision)) {
+				if err != nil {
+					yield(Entry{}, err)
+					return
+				}
+				id := strings.TrimPrefix(string(kv.Key), prefix)
+				e := Entry{ID: id, Value: string(kv.Value), State: Aside}
+				if prefix != q.AsidePrefix() {
+					e.State, e.Attempts = stateOf(taken[id]), attempts(kv, counters[id])
+				}
+				if !isNested(id) && !yield(e, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// stateOf returns the state of a task in the queue. Its claim may be nil.
+func stateOf(claim *client.KeyValue) State {
+	switch {
+	case claim == nil:
+		return Waiting
+	case string(claim.Value) == pausedClaim:
+		return Paused
+	}
+	return Taken
+}

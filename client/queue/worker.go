@@ -1,0 +1,103 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/concurrency"
+	"github.com/cairn-kv/cairn/client/internal/session"
+	"github.com/cairn-kv/cairn/internal/base/clock"
+)
+
+// worker is one loop over the tasks, for as long as its session lasts.
+type worker struct {
+	q       Queue
+	s       *concurrency.Session
+	open    atomic.Int64 // tasks that the program has got, and has not ended
+	claims  int          // of all workers, at the last search
+	rivalry rivalry
+}
+
+func newWorker(q Queue, s *concurrency.Session) *worker {
+	return &worker{q: q, s: s, rivalry: rivalry{choices: 1, mostChoices: mostChoices}}
+}
+
+// work hands out tasks. It returns nil if the program has left its loop.
+func (w *worker) work(ctx context.Context, yield func(*Task, error) bool) error {
+	defer func() { _ = session.End(w.s) }() // this, or the expiry, gives back what is not done
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(w.s.Ctx(), cancel)()
+	for {
+		task, err := w.take(ctx)
+		if w.pauseAfter(ctx, err) {
+			continue
+		}
+		if err != nil || !yield(task, nil) {
+			return err
+		}
+	}
+}
+
+// pauseAfter waits and returns true if a call may succeed later with the same lease. A new lease
+// would give back the tasks that the worker still has.
+func (w *worker) pauseAfter(ctx context.Context, err error) bool {
+	return session.Transient(w.q.Client, err) && !errors.Is(err, rpctypes.ErrLeaseNotFound) &&
+		!errors.Is(err, concurrency.ErrSessionExpired) &&
+		ctx.Err() == nil && clock.Sleep(ctx, session.RetryPause) == nil
+}
+
+// take claims the oldest task that nobody has. It waits if there is none.
+func (w *worker) take(ctx context.Context) (*Task, error) {
+	for woken := false; ; {
+		began := time.Now()
+		free, rev, err := w.search(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if len(free) > 0 {
+			if task, err := w.claimFirst(ctx, free); task != nil || err != nil {
+				return task, err
+			}
+		}
+		if len(free) > 0 || woken { // others were faster
+			if err := clock.Sleep(ctx, w.rivalry.lost(time.Since(began))); err != nil {
+				return nil, err
+			}
+		}
+		if woken = len(free) == 0; woken {
+			began = time.Now()
+			if err := w.q.awaitChange(ctx, rev+1); err != nil {
+				return nil, err
+			}
+			w.rivalry.waited(time.Since(began))
+		}
+	}
+}
+
+// awaitChange waits for a new task, or for one that somebody gives back.
+func (q Queue) awaitChange(ctx context.Context, rev int64) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	added := q.Client.Watch(ctx, q.Name+"/", client.WithPrefix(), client.WithRev(rev),
+		client.WithFilterDelete())
+	back := q.Client.Watch(ctx, q.Name+claims, client.WithPrefix(), client.WithRev(rev),
+		client.WithFilterPut())
+	var resp client.WatchResponse
+	select {
+	case resp = <-added:
+	case resp = <-back:
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err := resp.Err(); err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
+		return err
+	}
+	return nil
+}

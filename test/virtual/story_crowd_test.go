@@ -1,0 +1,160 @@
+//go:build long
+
+package virtual_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/queue"
+	"github.com/cairn-kv/cairn/test/virtual"
+)
+
+func (s *story) addNumberedMails(n int) {
+	for i := range n {
+		s.put(fmt.Sprintf("mails/%03d", i), "")
+	}
+}
+
+// interceptedMails returns the queue with a client that calls after for each transaction.
+func (s *story) interceptedMails(after func(*pb.TxnRequest, *pb.TxnResponse) error) queue.Queue {
+	dialer, _ := s.DialerWithCut()
+	c, err := client.New(client.Config{Endpoints: s.URLs(), Log: discardedLog,
+		DialOptions: []grpc.DialOption{dialer, grpc.WithChainUnaryInterceptor(func(
+			ctx context.Context, method string, req, reply any, cc *grpc.ClientConn,
+			invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+		) error {
+			err := invoke(ctx, method, req, reply, cc, opts...)
+			if txn, ok := req.(*pb.TxnRequest); ok && err == nil {
+				return after(txn, reply.(*pb.TxnResponse))
+			}
+			return err
+		})}})
+	require.NoError(s.t, err)
+	s.t.Cleanup(func() { _ = c.Close() })
+	return queue.Queue{Client: c, Name: "mails"}
+}
+
+// A task needs a search, a claim and its end. Each worker keeps its task for a while, so most of
+// the time nearly all of them have a claim.
+func TestACrowdOfWorkersNeedsFewRequestsForATask(t *testing.T) {
+	const workers, tasks = 100, 600
+	tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
+		s.addNumberedMails(tasks)
+		var txns, keysRead, done atomic.Int64
+		q := s.interceptedMails(func(_ *pb.TxnRequest, resp *pb.TxnResponse) error {
+			txns.Add(1)
+			for _, r := range resp.Responses {
+				keysRead.Add(int64(len(r.GetResponseRange().GetKvs())))
+			}
+			return nil
+		})
+		ctx, finish := context.WithCancel(s.ctx)
+		defer finish()
+		var crowd sync.WaitGroup
+		for n := range workers {
+			crowd.Go(func() {
+				for task, err := range q.Tasks(ctx) {
+					time.Sleep(time.Second + time.Duration(n)*time.Millisecond)
+					if err != nil || task.Done(s.ctx) != nil {
+						return
+					}
+					switch done.Add(1) {
+					case 1: // the first search of each worker reads all claims
+						keysRead.Store(0)
+					case tasks - workers: // before the workers become idle
+						finish()
+					}
+				}
+			})
+		}
+		crowd.Wait()
+		t.Logf("%d tasks, %d transactions, %d keys read", done.Load(), txns.Load(), keysRead.Load())
+		require.Less(t, txns.Load()/done.Load(), int64(6))
+		require.Less(t, keysRead.Load()/done.Load(), int64(workers/2))
+	})
+}
+
+func TestAWorkerFindsTheOldestTaskAmongManyClaims(t *testing.T) {
+	tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
+		s.addNumberedMails(90)
+		s.put("mails.taken/attempts/070", "7")
+		take, leave := s.queueWorker(s.mails())
+		defer leave()
+		for i := range 70 {
+			require.Equal(t, fmt.Sprintf("%03d", i), take().ID)
+		}
+		require.Equal(t, 8, take().Attempts)
+		s.ok(s.k.Delete(s.ctx, "mails.taken/033"))
+		require.Equal(t, "033", take().ID)
+		require.Equal(t, "071", take().ID)
+	})
+}
+
+// A rival overtakes the worker once, so its next claim names several tasks.
+func TestALostResponseToAClaimOfSeveralTasksKeepsNone(t *testing.T) {
+	tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
+		s.addNumberedMails(4)
+		takeFirst, leaveFirst := s.queueWorker(s.mails())
+		defer leaveFirst()
+		overtake, lost := sync.OnceFunc(func() { _ = takeFirst().Done(s.ctx) }), false
+		take, leave := s.queueWorker(s.interceptedMails(
+			func(req *pb.TxnRequest, _ *pb.TxnResponse) error {
+				overtake()
+				if !lost && len(req.Failure) == 1 && req.Failure[0].GetRequestTxn() != nil {
+					lost = true
+					return status.Error(codes.DeadlineExceeded, "the response is late")
+				}
+				return nil
+			}))
+		defer leave()
+		for _, id := range []string{"001", "002", "003"} {
+			task := take()
+			require.Equal(t, id, task.ID)
+			require.NoError(t, task.Done(s.ctx))
+		}
+		require.True(t, lost)
+		require.Zero(t, s.count("mails"))
+	})
+}
+
+func TestATaskIsSetAsideAndPutBack(t *testing.T) {
+	tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
+		s.addNumberedMails(4)
+		s.put("mails/000", "\xff")
+		q := s.mails()
+		s.put("mails/urgent/1800000000000000000", "of another queue")
+		take, leave := s.queueWorker(q)
+		defer leave()
+		require.NoError(t, take().SetAside(s.ctx))
+		require.NoError(t, take().Release(s.ctx))
+		take()
+		var listed []queue.Entry
+		for e, err := range q.List(s.ctx) {
+			require.NoError(t, err)
+			listed = append(listed, e)
+		}
+		require.Equal(t, []queue.Entry{{ID: "001", State: queue.Paused, Attempts: 1},
+			{ID: "002", State: queue.Taken, Attempts: 1}, {ID: "003", State: queue.Waiting},
+			{ID: "000", State: queue.Aside, Value: "\xff"}}, listed)
+
+		s.put("mails/000", "another task")
+		require.ErrorContains(t, q.Retry(s.ctx, "000"), "another task")
+		s.ok(s.k.Delete(s.ctx, "mails/000"))
+		require.NoError(t, q.Retry(s.ctx, "000"))
+		require.ErrorIs(t, q.Retry(s.ctx, "000"), queue.ErrNotAside)
+		task := take()
+		require.Equal(t, []any{"000", "\xff", 1}, []any{task.ID, task.Value, task.Attempts})
+	})
+}
