@@ -72,6 +72,7 @@ func scenes(p *Plan) []*scene {
 		undoScene(p),
 		applyScene(p),
 		renderScene(p),
+		queueScene(p),
 		autopilotScene(p),
 		churnScene(p, p.ChurnKeys/10, 1), churnScene(p, p.ChurnKeys, 0.35),
 		agedScene(p),

@@ -53,6 +53,8 @@ const (
 	Passes     Metric = "bytes read, times the database"
 	OfRestored Metric = "time, times that after a restore"
 
+	OfFewWorkers Metric = "times that with 10 workers"
+
 	OfQuiet    Metric = "p99, times the quiet median"
 	ReadP99    Metric = "reads, p99"
 	Start      Metric = "start of the members"
@@ -73,7 +75,7 @@ var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Window, RenewalP9
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
 	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, ColdBytes, ReadBytes,
-	OfChecksum, OfLoad, Passes, OfRestored}
+	OfChecksum, OfLoad, Passes, OfRestored, OfFewWorkers}
 
 func (m Metric) unit() string {
 	switch m {
@@ -84,7 +86,7 @@ func (m Metric) unit() string {
 	case Failed, Lost, Elections, Calls:
 		return "calls"
 	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored,
-		OfLoad:
+		OfLoad, OfFewWorkers:
 		return "ratio"
 	case Memory, Private, Growth, Size, ColdBytes, ReadBytes:
 		return "bytes"
