@@ -20,11 +20,15 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/lastrun"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 const mostGroups = 500 // that a member returns
+
+var errNoGroups = errors.New("the server is an etcd, or an older cairn: " +
+	"use 'cairn get NAME/ --prefix --sort-by CREATE'")
 
 // groupListing is the command that lists locks, or services.
 type groupListing struct {
@@ -35,6 +39,7 @@ type groupListing struct {
 	titles    string // of the name and of cells
 	cells     func(*inspectpb.Participant) string
 	ambiguous string // what else a group may be
+	hasRuns   bool   // of "lock --once-per"
 }
 
 var (
@@ -45,7 +50,7 @@ var (
 			return fmt.Sprintf("%s\t%s\t%d", strings.ToLower(p.State.String()),
 				cmp.Or(words.Shown(p.Value), "-"), p.CreateRevision)
 		},
-		ambiguous: "a service",
+		ambiguous: "a service", hasRuns: true,
 	}
 	serviceListing = groupListing{
 		name: "services", short: "Lists services and their instances",
@@ -99,11 +104,19 @@ func (l groupListing) run(a *app, cmd *cobra.Command, q *inspectpb.GroupsRequest
 	defer cancel()
 	page, err := l.ask(inspectpb.NewCoordinationClient(c.ActiveConnection()),
 		client.WithRequireLeader(ctx), q, grpc.WaitForReady(true)) // a lone member has old holders
-	if status.Code(err) == codes.Unimplemented {
-		return errors.New("the server is an etcd, or an older cairn: " +
-			"use 'cairn get NAME/ --prefix --sort-by CREATE'")
-	} else if err != nil {
+	unlisted := status.Code(err) == codes.Unimplemented
+	if err != nil && !unlisted {
 		return client.ContextError(ctx, err)
+	}
+	var runs []lastrun.Found
+	if l.hasRuns {
+		runs = a.findLastRuns(ctx, c, string(q.Key))
+	}
+	if unlisted && len(runs) == 0 {
+		return errNoGroups
+	} else if unlisted {
+		a.note("The holders are unknown, because %v.", errNoGroups)
+		return a.printWithRuns(view{}, false, runs)
 	}
 	defer l.noteBesides(a, page.Groups)
 	page.Groups = withoutDrained(page.Groups)
@@ -111,7 +124,8 @@ func (l groupListing) run(a *app, cmd *cobra.Command, q *inspectpb.GroupsRequest
 	if err != nil {
 		return err
 	}
-	return a.print(view{json: encoded, simple: func(t *text) { l.print(t, page) }})
+	groups := view{json: encoded, simple: func(t *text) { l.print(t, page) }}
+	return a.printWithRuns(groups, len(page.Groups) > 0 || page.More, runs)
 }
 
 // withoutDrained keeps drained addresses out of standard output: scripts wait until they are gone.

@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/lock"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/cli/lastrun"
 	"github.com/cairn-kv/cairn/internal/cli/supervise"
 )
 
@@ -27,7 +28,7 @@ const (
 )
 
 func (a *app) lockCommand() *cobra.Command {
-	var ttl int
+	var r lockRequest
 	cmd := &cobra.Command{
 		Use:   "lock <lockname> [exec-command arg1 arg2 ...]",
 		Short: "Acquires a named lock",
@@ -44,6 +45,10 @@ SIGKILL at once.`,
 			if len(args) == 0 {
 				return badArgs("lock takes a lock name argument and an optional command to execute")
 			}
+			r.name, r.command = args[0], args[1:]
+			if err := r.check(cmd); err != nil {
+				return err
+			}
 			formats := kvFormats
 			if len(args) > 1 {
 				formats |= table // only the command prints
@@ -53,33 +58,60 @@ SIGKILL at once.`,
 				return err
 			}
 			defer c.Close()
-			return a.holdLock(cmd.Context(), c, out, ttl, args[0], args[1:])
+			ctx, stop := a.interruptible(cmd.Context())
+			defer stop()
+			if r.period > 0 {
+				return a.lockOncePerPeriod(ctx, c, &r)
+			}
+			return a.holdLock(ctx, c, out, &r)
 		},
 	}
-	cmd.Flags().IntVar(&ttl, "ttl", defaultLocked, "timeout for session in seconds")
+	cmd.Flags().IntVar(&r.ttl, "ttl", defaultLocked, "timeout for session in seconds")
+	if len(a.Short) > 0 {
+		r.addOwnFlags(cmd)
+	}
 	return cmd
 }
 
-func (a *app) holdLock(
-	ctx context.Context, c *client.Client, out *output, ttl int, name string, command []string,
-) error {
-	ctx, stop := a.interruptible(ctx)
-	defer stop()
-	// The renewals go on after an interrupt, until the command has ended.
-	s, err := concurrency.NewSession(c, concurrency.WithTTL(ttl), concurrency.WithStartContext(ctx))
+// holding is a lock that this process has.
+type holding struct {
+	*lock.Held // ends with the session
+	session    *concurrency.Session
+	mutex      *concurrency.Mutex
+}
+
+func (h *holding) whyLost() error { return whyLost(h.session, h.mutex.Key()) }
+
+// takeLock has the limits of lockRequest.acquire. After a success, the caller gives the session
+// back. The renewals go on after an interrupt, until the command has ended.
+func (a *app) takeLock(
+	ctx, reach context.Context, c *client.Client, r *lockRequest, giveUp time.Time,
+) (*holding, error) {
+	s, err := concurrency.NewSession(c, concurrency.WithTTL(r.ttl),
+		concurrency.WithStartContext(reach))
+	if err != nil {
+		return nil, err
+	}
+	m := concurrency.NewMutex(s, r.name)
+	if err := r.acquire(ctx, reach, m, giveUp); err != nil {
+		giveBack(c, s)
+		return nil, lostOr(s, err, "session expired")
+	}
+	return &holding{lock.Hold(s, m.Rev(), m.IsOwner()), s, m}, nil
+}
+
+func (a *app) holdLock(ctx context.Context, c *client.Client, out *output, r *lockRequest) error {
+	reach, cancel := a.reachable(ctx, r)
+	defer cancel()
+	h, err := a.takeLock(ctx, reach, c, r, time.Now().Add(r.wait))
 	if err != nil {
 		return err
 	}
-	m := concurrency.NewMutex(s, name)
-	defer giveBack(c, s) // revoking the lease deletes the key
-	if err := m.Lock(ctx); err != nil {
-		return lostOr(s, err, "session expired")
+	defer giveBack(c, h.session) // revoking the lease deletes the key
+	if len(r.command) > 0 {
+		return a.runLocked(ctx, h, r.command, nil)
 	}
-	held := lock.Hold(s, m.Rev(), m.IsOwner()) // ends with the session
-	if len(command) > 0 {
-		return a.runLocked(ctx, s, m, held, command)
-	}
-	resp, err := c.Get(ctx, m.Key())
+	resp, err := c.Get(ctx, h.mutex.Key())
 	if err != nil {
 		return err
 	}
@@ -92,8 +124,8 @@ func (a *app) holdLock(
 	select {
 	case <-ctx.Done():
 		return nil
-	case <-held.Context().Done():
-		return whyLost(s, m.Key())
+	case <-h.Context().Done():
+		return h.whyLost()
 	}
 }
 
@@ -145,23 +177,38 @@ func awaitLeaseEnd(ctx context.Context, c *client.Client, id client.LeaseID) {
 	}
 }
 
-// runLocked runs a command while the lock is held, and returns its exit code.
-func (a *app) runLocked(
-	ctx context.Context, s *concurrency.Session, m *concurrency.Mutex, held *lock.Held,
-	command []string,
-) error {
+// recorder notes the start of a command, and returns the function that notes its result.
+type recorder func(context.Context, *holding) (end func(result string), _ error)
+
+// runLocked runs a command while the lock is held, and returns its exit code. begin may be nil.
+func (a *app) runLocked(ctx context.Context, h *holding, command []string, begin recorder) error {
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGQUIT)
 	defer stop()
-	awaitLeaseEnd(ctx, s.Client(), m.AwaitedLease())
-	if err := ctx.Err(); err != nil {
-		return err
-	} else if held.Lost() {
-		return whyLost(s, m.Key())
+	awaitLeaseEnd(ctx, h.session.Client(), h.mutex.AwaitedLease())
+	end, err := func(string) {}, ctx.Err()
+	if err == nil && begin != nil {
+		end, err = begin(ctx, h)
 	}
+	switch {
+	case ctx.Err() == nil && h.Lost():
+		return h.whyLost()
+	case err != nil:
+		return err
+	}
+	if err := a.supervised(ctx, h, command); err != nil {
+		end(err.Error())
+		return err
+	}
+	end(lastrun.OK)
+	return nil
+}
+
+func (a *app) supervised(ctx context.Context, h *holding, command []string) error {
+	s, m := h.session, h.mutex
 	// etcd's command gets no input, and keeps the variables of an outer lock.
 	asEtcd := len(a.Short) == 0
 	c := supervise.Command{Args: command, Stdin: a.Stdin, PassesInput: !asEtcd, Stdout: a.Stdout,
-		Stderr: a.Stderr, Lease: s, Stop: ctx.Done(), Lost: held.Context().Done()}
+		Stderr: a.Stderr, Lease: s, Stop: ctx.Done(), Lost: h.Context().Done()}
 	c.Env = append([]string{}, a.Environ...)
 	for name, value := range map[string]string{
 		"ETCD_LOCK_KEY":        m.Key(),
@@ -173,10 +220,10 @@ func (a *app) runLocked(
 		}
 	}
 	switch r := c.Run(); {
-	case (r.Expired || held.Lost()) && r.Code == supervise.CodeOfSignal:
-		return withCode(exitFailure, whyLost(s, m.Key())) // the signal was the supervisor's
-	case r.Expired || held.Lost():
-		return withCode(max(r.Code, exitFailure), whyLost(s, m.Key()))
+	case (r.Expired || h.Lost()) && r.Code == supervise.CodeOfSignal:
+		return withCode(exitFailure, h.whyLost()) // the signal was the supervisor's
+	case r.Expired || h.Lost():
+		return withCode(max(r.Code, exitFailure), h.whyLost())
 	case r.Code != 0:
 		return withCode(r.Code, errors.New(r.Failure))
 	}

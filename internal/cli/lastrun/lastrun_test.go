@@ -1,0 +1,83 @@
+package lastrun
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func at(t *testing.T, text string) time.Time {
+	parsed, err := time.Parse(time.RFC3339, "2027-01-"+text)
+	require.NoError(t, err)
+	return parsed
+}
+
+func TestJudge(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		why    string
+		last   string
+		now    string
+		period time.Duration
+		want   Verdict
+	}{
+		{"a short command has ended", "05T10:00:00Z", "05T10:59:00Z", time.Hour, Done},
+		{"the last run was late", "05T10:59:00Z", "05T11:00:00Z", time.Hour, Due},
+		{"this clock is behind", "05T10:30:00Z", "05T10:00:00Z", time.Hour, Done},
+		{"it is behind the boundary", "05T11:00:00Z", "05T10:40:00Z", time.Hour, Ahead},
+		{"a skew of some periods", "05T10:03:00Z", "05T10:00:00Z", time.Minute, Ahead},
+		{"a skew of days", "09T10:00:00Z", "05T10:00:00Z", time.Hour, FarAhead},
+		{"zones have one day", "05T23:00:00Z", "06T07:30:00+08:00", day, Done},
+		{"a week ends on Sunday", "04T00:00:00Z", "10T23:00:00Z", 7 * day, Done},
+		{"and begins on Monday", "10T23:00:00Z", "11T00:00:00Z", 7 * day, Due},
+	} {
+		last := &Record{Started: at(t, c.last)}
+		require.Equal(t, c.want, Judge(last, at(t, c.now), c.period), c.why)
+	}
+	require.Equal(t, Due, Judge(nil, time.Now(), time.Hour))
+}
+
+// A scheduler calls all machines at each full hour of its own clock.
+func TestEachPeriodHasOneStartWithClocksThatDiffer(t *testing.T) {
+	for _, skews := range [][]time.Duration{
+		{-2 * time.Second}, {-2 * time.Second, 0, time.Second}, {time.Minute, -4 * time.Second},
+		{0, -20 * time.Minute, 20 * time.Minute},
+	} {
+		last := &Record{Started: at(t, "05T09:00:01Z")}
+		for hour := range 5 {
+			starts := 0
+			for _, skew := range skews {
+				now := at(t, "05T10:00:00Z").Add(time.Duration(hour)*time.Hour + skew)
+				now = now.Add(Early(now, time.Hour))
+				if Judge(last, now, time.Hour) == Due {
+					last = &Record{Started: now}
+					starts++
+				}
+			}
+			require.Equal(t, 1, starts, "hour %d with %v", hour, skews)
+		}
+	}
+}
+
+func TestOnlyTheEndOfAPeriodIsEarly(t *testing.T) {
+	require.Zero(t, Early(at(t, "05T10:59:00Z"), time.Hour), "cron may be set to this minute")
+	require.Zero(t, Early(at(t, "05T11:00:00Z"), time.Hour))
+	require.Zero(t, Early(at(t, "05T10:00:01Z"), 2*time.Second))
+}
+
+// Each later release must read this record.
+const firstRecord = `{"version":1,"machine":"web-1","started":"2027-01-05T10:00:00Z",` +
+	`"ended":"2027-01-05T10:00:07Z","result":"exit status 3","holder":"job/694d"}`
+
+func TestTheFormatOfARecord(t *testing.T) {
+	r, err := parse("job"+Suffix, []byte(firstRecord))
+	require.NoError(t, err)
+	require.Equal(t, Record{1, "web-1", at(t, "05T10:00:00Z"), at(t, "05T10:00:07Z"),
+		"exit status 3", "job/694d"}, *r)
+	require.Equal(t, firstRecord, encode(*r))
+	for _, other := range []string{"", "yesterday", "{}", "null", `{"version":2}`} {
+		_, err := parse("job"+Suffix, []byte(other))
+		require.ErrorIs(t, err, ErrUnreadable, other)
+	}
+}
