@@ -22,8 +22,9 @@ Read and write
   cairn render           write keys into files, also through the templates of confd; --watch keeps them current
   cairn run              start a program with the keys of a prefix as its variables
   cairn browse           look at keys, values and their history on the whole terminal
-  cairn lock NAME        hold a lock
-  cairn locks            list locks and elections, with their holders and waiters
+  cairn lock NAME        hold a lock; with --once-per 1h, run a job on one machine in each hour
+  cairn locks            list locks and elections, with their holders and waiters, and the last runs of jobs
+  cairn queue            add tasks to a queue, and run a command for each
   cairn services         list services and their instances
   cairn ctl              all commands for keys, leases, locks, members and users. The same as etcdctl
   cairn ctl2             the same for the v2 API

@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/kubecmd"
 	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/cli/queuecmd"
 	"github.com/cairn-kv/cairn/internal/cli/render"
 	"github.com/cairn-kv/cairn/internal/cli/runcmd"
 	"github.com/cairn-kv/cairn/internal/cli/screens"
@@ -39,6 +40,7 @@ func AddCommands(s *etcdctl.Session) {
 		s.Add("", dump.Command(shared), dump.LoadCommand(shared))
 		s.Add("", lockListing.command(a), serviceListing.command(a), a.listCommand())
 		s.Add("", apply.Command(shared), render.Command(shared), runcmd.Command(shared))
+		s.Add("", queuecmd.Command(shared))
 	}
 }
 

@@ -30,6 +30,8 @@ var holdingCommands = []struct {
 }{
 	{"elect", checkElect},
 	{"lock", checkLock},
+	{"lock --once-per", checkOncePer},
+	{"queue work", checkQueueWork},
 }
 
 // mishap is what happens to the victim while it holds something.
