@@ -78,7 +78,9 @@ func TestCommandsOfGuides(t *testing.T) {
 		"guide/concepts.md", "zh/guide/ctl2.md"}
 	recipes, err := filepath.Glob("cookbook/[a-z]*.md") // the Chinese ones have the same commands
 	require.NoError(t, err)
-	recipes = slices.DeleteFunc(recipes, func(page string) bool { return page == fromGitPage })
+	recipes = slices.DeleteFunc(recipes, func(page string) bool {
+		return page == fromGitPage || page == runOncePage
+	})
 	require.Len(t, recipes, 10)
 	for _, page := range append(guides, recipes...) {
 		t.Run(page, func(t *testing.T) {

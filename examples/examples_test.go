@@ -271,7 +271,7 @@ func TestQueueWithAFailingTask(t *testing.T) {
 		worker.prints("released: mail to nobody")
 	}
 	worker.prints("given up: mail to nobody")
-	failed, err := s.Client().Get(t.Context(), "failed/", client.WithPrefix())
+	failed, err := s.Client().Get(t.Context(), "queues/mails.failed/", client.WithPrefix())
 	require.NoError(t, err)
 	require.Len(t, failed.Kvs, 1)
 }

@@ -36,7 +36,7 @@ func TestQueueWithATaskThatKillsItsWorkers(t *testing.T) {
 	blocks, err := manual.Read("../docs/cookbook/queue.md")
 	require.NoError(t, err)
 	putBack := slices.IndexFunc(blocks, func(b manual.Block) bool {
-		return strings.Contains(b.Text, "cairn put")
+		return strings.HasPrefix(b.Text, "cairn queue retry")
 	})
 	cairn, err := program.Cairn()
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestQueueWithATaskThatKillsItsWorkers(t *testing.T) {
 	out, err := shell.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	survivor.prints("working on crash")
-	failed, err := s.Client().Get(t.Context(), "failed/", client.WithPrefix())
+	failed, err := s.Client().Get(t.Context(), "queues/mails.failed/", client.WithPrefix())
 	require.NoError(t, err)
 	require.Empty(t, failed.Kvs)
 }
