@@ -9,6 +9,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/internal/ttl"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 const (
@@ -34,7 +35,8 @@ func (t *Task) Release(ctx context.Context) error {
 	for doublings := t.Failures; ; doublings++ {
 		// The claim moves to a lease that nobody renews. To each worker, also one without Release,
 		// the pause thus looks like the claim of a dead process, and needs no clock.
-		pause, err := t.w.q.Client.Grant(ctx, ttl.Seconds(backoff(doublings)))
+		length := clock.Backoff(firstBackoff, longestBackoff, doublings)
+		pause, err := t.w.q.Client.Grant(ctx, ttl.Seconds(length))
 		if err != nil {
 			return err
 		}
@@ -44,12 +46,4 @@ func (t *Task) Release(ctx context.Context) error {
 			return err
 		}
 	}
-}
-
-func backoff(doublings int) time.Duration {
-	pause := firstBackoff
-	for ; doublings > 0 && pause < longestBackoff; doublings-- {
-		pause *= 2
-	}
-	return min(pause, longestBackoff)
 }
