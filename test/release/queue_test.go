@@ -3,8 +3,10 @@
 package release
 
 import (
+	"fmt"
 	"iter"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -16,17 +18,22 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// The old worker is the program of the cookbook of 0.8.0, the last release without Task.Attempts.
-// It fails at "mail to nobody", and gives that task up at its third failure.
-func TestAWorkerOfAnEarlierReleaseSharesAQueue(t *testing.T) {
+// buildWorker builds the program of the cookbook of a release.
+func buildWorker(t *testing.T, version string) string {
 	source := t.TempDir()
-	commit, err := Resolve("0.8.0")
+	commit, err := Resolve(version)
 	require.NoError(t, err)
 	require.NoError(t, Extract(commit, source))
 	program := filepath.Join(source, "worker")
 	_, err = output(source, "go", "build", "-buildvcs=false", "-o", program, "./examples/queue")
 	require.NoError(t, err)
+	return program
+}
 
+// The old worker is the program of the cookbook of 0.8.0, the last release without Task.Attempts.
+// It fails at "mail to nobody", and gives that task up at its third failure.
+func TestAWorkerOfAnEarlierReleaseSharesAQueue(t *testing.T) {
+	program := buildWorker(t, "0.8.0")
 	member := process.StartSingle(t)
 	ctx := testtime.Context(t)
 	c, err := client.Connect(ctx, member.Client)
@@ -75,7 +82,7 @@ func TestAWorkerOfAnEarlierReleaseSharesAQueue(t *testing.T) {
 	// Today's worker deletes the counter that the old one has left, and does a task of an old
 	// producer.
 	require.EqualValues(t, 1, count("queues/mails.taken/"))
-	_, err = output(source, program, "-endpoint", member.Client, "mail to bob")
+	_, err = output(filepath.Dir(program), program, "-endpoint", member.Client, "mail to bob")
 	require.NoError(t, err)
 	task, leave := take(mails)
 	defer leave()
@@ -83,3 +90,56 @@ func TestAWorkerOfAnEarlierReleaseSharesAQueue(t *testing.T) {
 	require.NoError(t, task.Done(ctx))
 	require.Zero(t, count("queues/mails.taken/"))
 }
+
+// 0.9.0 is the last release whose workers claim one task at a time, and know no "cairn queue".
+func TestAWorkerOfAnEarlierReleaseSharesAQueueWithTheCommand(t *testing.T) {
+	program := buildWorker(t, "0.9.0")
+	member := process.StartSingle(t)
+	ctx := testtime.Context(t)
+	c, err := client.Connect(ctx, member.Client)
+	require.NoError(t, err)
+	defer func() { _ = c.Close() }()
+	mails := queue.Queue{Client: c, Name: "queues/mails"}
+	work := func(args ...string) *process.Server {
+		return process.Background(t, process.Binary, append([]string{"queue", "work", mails.Name,
+			"--endpoints", member.Client, "--ttl", "8", "--"}, args...)...)
+	}
+	prints := func(s *process.Server, text string) {
+		testtime.Until(t, text, func() bool { return strings.Contains(s.Printed(), text) })
+	}
+
+	// The old worker gets a task that the command has given back, and goes on with its count.
+	require.NoError(t, mails.Add(ctx, "mail to nobody"))
+	failing := work("sh", "-c", `[ "$CAIRN_TASK_ATTEMPT" = 2 ] && echo busy && exec sleep 3600`)
+	prints(failing, "busy")
+	failing.Kill()
+	old := process.Background(t, program, "-endpoint", member.Client)
+	prints(old, "given up: mail to nobody")
+	require.Equal(t, 1, strings.Count(old.Printed(), "released: mail to nobody"))
+
+	var added []string
+	for i := range 40 {
+		added = append(added, fmt.Sprint("mail-", i))
+		require.NoError(t, mails.Add(ctx, added[i]))
+	}
+	prints(old, "working on mail-0")
+	workers := []*process.Server{old}
+	for range 3 {
+		workers = append(workers, work("sh", "-c", `echo "working on $(cat)"; sleep 0.2`))
+	}
+	var begun []string
+	testtime.Until(t, "the end of all tasks", func() bool {
+		left, err := c.Get(ctx, mails.Name, client.WithPrefix(), client.WithCountOnly())
+		require.NoError(t, err)
+		begun = nil
+		for _, w := range workers {
+			for _, line := range begunMail.FindAllStringSubmatch(w.Printed(), -1) {
+				begun = append(begun, line[1])
+			}
+		}
+		return left.Count == 0 && len(begun) >= len(added)
+	})
+	require.ElementsMatch(t, added, begun)
+}
+
+var begunMail = regexp.MustCompile(`working on (mail-\d+)\n`)
