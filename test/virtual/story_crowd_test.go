@@ -71,7 +71,7 @@ func TestACrowdOfWorkersNeedsFewRequestsForATask(t *testing.T) {
 						return
 					}
 					switch done.Add(1) {
-					case 1: // the first search of each worker reads all claims
+					case 2 * workers: // each worker has read all claims once, and knows of the crowd
 						keysRead.Store(0)
 					case tasks - workers: // before the workers become idle
 						finish()
@@ -82,7 +82,7 @@ func TestACrowdOfWorkersNeedsFewRequestsForATask(t *testing.T) {
 		crowd.Wait()
 		t.Logf("%d tasks, %d transactions, %d keys read", done.Load(), txns.Load(), keysRead.Load())
 		require.Less(t, txns.Load()/done.Load(), int64(6))
-		require.Less(t, keysRead.Load()/done.Load(), int64(workers/2))
+		require.Less(t, keysRead.Load()/(done.Load()-2*workers), int64(workers/2))
 	})
 }
 

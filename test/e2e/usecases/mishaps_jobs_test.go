@@ -64,6 +64,10 @@ func checkQueueWork(s *scene) {
 	victim := s.victim(work(victimSeconds)...)
 	victim.says("begun")
 	rival := s.bystander(work(bystanderSeconds)...)
+	testtime.Until(s.t, "the rival's lease", func() bool { // before it, a signal would kill it
+		all, err := s.admin.Leases(testtime.Context(s.t))
+		return err == nil && len(all.Leases) == 2
+	})
 	s.strike(victim, s.leasedKeys("mails.taken/", 1)[0])
 	if s.mishap == noMishap {
 		s.touch("finish")
