@@ -219,6 +219,9 @@ func (m *marshaler) encode(v any) ([]byte, error) {
 	if b := kvJSON(v); b != nil {
 		return b, nil
 	}
+	if b := streamJSON(v); b != nil {
+		return b, nil
+	}
 	if chunk, ok := v.(map[string]proto.Message); ok {
 		if st, ok := chunk["error"].(interface {
 			GetCode() int32
