@@ -5,6 +5,7 @@ import (
 	"errors"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -65,8 +66,16 @@ func regexpMatcher(ctx context.Context, pattern string) (func(string) int, error
 	if size > maxProgram {
 		return nil, errors.New("the regular expression is too large: use fewer repetitions")
 	}
+	var needed []func(string) int
+	for _, text := range neededTexts(tree) {
+		needed = append(needed, textMatcher(ctx, text))
+	}
 	re, err := regexp.Compile(pattern)
 	return func(s string) int {
+		isIn := func(find func(string) int) bool { return find(s) >= 0 }
+		if needed != nil && !slices.ContainsFunc(needed, isIn) {
+			return -1
+		}
 		var at []int
 		if len(s) <= quickMatch/size {
 			at = re.FindStringIndex(s)
@@ -117,8 +126,8 @@ func isASCII(s string) bool {
 	return true
 }
 
-// indexFold returns the position of the first match of an ASCII pattern in lower case, or -1. It
-// ignores the case of ASCII letters.
+// indexFold returns the position of the first match of a pattern, or -1. It ignores the case of
+// ASCII letters, which the pattern has in lower case.
 func indexFold(s, pattern string) int {
 	lower := pattern[0]
 	upper := lower
