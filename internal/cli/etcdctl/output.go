@@ -40,10 +40,12 @@ type view struct {
 	json   any
 	table  func() (header []string, rows [][]string)
 	proto  proto.Message
+
+	jsonInPieces func(*text) error // if set, it takes the place of json
 }
 
 // output prints views in the format that the user has chosen. It prints each view with one Write,
-// so that several goroutines can print.
+// so that several goroutines can print. Only a large range takes more.
 type output struct {
 	w      io.Writer
 	format format
@@ -79,18 +81,20 @@ func (a *app) newOutput(have format) (*output, error) {
 
 // print prints one response.
 func (o *output) print(v view) error {
-	t := &text{hex: o.hex}
+	t := &text{hex: o.hex, out: o.w}
 	switch o.format {
 	case simple:
 		v.simple(t)
 	case fields:
 		v.fields(t)
 	case asJSON:
-		b, err := json.Marshal(v.json)
-		if err != nil {
+		write := v.jsonInPieces
+		if write == nil {
+			write = func(t *text) error { return t.json(v.json) }
+		}
+		if err := write(t); err != nil {
 			return err
 		}
-		t.Write(b)
 		t.WriteByte('\n')
 	case table:
 		header, rows := v.table()
@@ -106,14 +110,42 @@ func (o *output) print(v view) error {
 		}
 		t.Write(b)
 	}
-	_, err := o.w.Write(t.Bytes())
-	return err
+	t.flush()
+	return t.err
 }
 
 // text is a buffer with methods for the formats "simple" and "fields".
 type text struct {
 	bytes.Buffer
 	hex bool
+	out io.Writer
+	err error // the first one of out
+}
+
+// outputPiece is the size from which endItem prints the buffer.
+const outputPiece = 64 << 10
+
+// endItem follows each item of a list that can be too long to keep all of its text in memory.
+func (t *text) endItem() {
+	if t.Len() >= outputPiece {
+		t.flush()
+	}
+}
+
+func (t *text) flush() {
+	if t.err == nil {
+		_, t.err = t.out.Write(t.Bytes())
+	}
+	t.Reset()
+}
+
+// json prints a value without a newline.
+func (t *text) json(value any) error {
+	if err := json.NewEncoder(t).Encode(value); err != nil {
+		return err
+	}
+	t.Truncate(t.Len() - len("\n"))
+	return nil
 }
 
 func (t *text) line(format string, args ...any) {

@@ -1,6 +1,9 @@
 package etcdctl
 
 import (
+	"bytes"
+	"encoding/json"
+
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/cairn-kv/cairn/client"
@@ -39,19 +42,44 @@ func getView(r *client.GetResponse, valueOnly, countOnly bool) view {
 					t.raw(kv.Key)
 				}
 				t.raw(kv.Value)
+				t.endItem()
 			}
 		},
 		fields: func(t *text) {
 			t.header(resp.Header)
 			for _, kv := range resp.Kvs {
 				t.kv("", kv)
+				t.endItem()
 			}
 			t.field("More", resp.More)
 			t.field("Count", resp.Count)
 		},
-		json:  resp,
-		proto: resp,
+		jsonInPieces: func(t *text) error { return t.rangeJSON(resp) },
+		proto:        resp,
 	}
+}
+
+// rangeJSON prints what json.Marshal gives for a range, one key at a time.
+func (t *text) rangeJSON(r *pb.RangeResponse) error {
+	if len(r.Kvs) == 0 {
+		return t.json(r)
+	}
+	frame, err := json.Marshal(&pb.RangeResponse{Header: r.Header, Kvs: []*mvccpb.KeyValue{nil},
+		More: r.More, Count: r.Count})
+	if err != nil {
+		return err
+	}
+	before, after, _ := bytes.Cut(frame, []byte("null"))
+	for _, kv := range r.Kvs {
+		t.Write(before)
+		if err := t.json(kv); err != nil {
+			return err
+		}
+		t.endItem()
+		before = []byte(",")
+	}
+	t.Write(after)
+	return nil
 }
 
 func putView(r *client.PutResponse) view {
