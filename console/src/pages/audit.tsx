@@ -148,6 +148,9 @@ export function Audit() {
   );
 }
 
+/** The methods of limits are only Set and Remove, so they keep the name of their service. */
+const callOf = ({ method }: Line) => method.replace(/^\/cairn\.(?=Limits\/)|^.*\//, "");
+
 function OneLine({ line }: { line: Line }) {
   return (
     <tr>
@@ -156,7 +159,7 @@ function OneLine({ line }: { line: Line }) {
       </td>
       <td>{reveal(line.user || line.login || "–")}</td>
       <td title={line.method}>
-        {line.method.slice(line.method.lastIndexOf("/") + 1)}
+        {callOf(line)}
         {line.error && <span class="bad"> ! {reveal(line.error)}</span>}
         {line.reason && <q>{reveal(line.reason)}</q>}
       </td>

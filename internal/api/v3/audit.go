@@ -274,6 +274,8 @@ func (c *service) describeBody(r *audit.Record, b []byte) {
 			r.Touch("claim", "", name, nil)
 			r.Leases = some(lease)
 		}
+	case access.SetLimitMethod, access.RemoveLimitMethod:
+		describeLimit(r, b)
 	case access.UnlockMethod:
 		d := wire.Decoder{Bytes: wire.ByteFields{1: &key}}
 		if d.Decode(b) {

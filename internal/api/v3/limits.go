@@ -1,7 +1,9 @@
 package v3
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 
 	"google.golang.org/grpc"
@@ -13,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -53,6 +56,22 @@ func parseLimit[T any](body []byte, parse func([]byte) (T, error)) (limit T, _ e
 		return limit, status.Errorf(codes.InvalidArgument, "cairn: %v", err)
 	}
 	return limit, nil
+}
+
+// describeLimit notes whose limit a request sets or removes, also if its figures are wrong.
+func describeLimit(r *audit.Record, body []byte) {
+	target, err := parseLimit(body, func(text []byte) (t limits.Target, err error) {
+		err = json.Unmarshal(text, &t)
+		return t, err
+	})
+	switch {
+	case err != nil: // the call fails, and its record has the reason
+	case target.Kind == limits.User:
+		r.OfUser = string(target.Name)
+	case target.Kind == limits.Prefix:
+		keys := target.Range()
+		r.Touch("limit", "", []byte(cmp.Or(keys.Lo, "\x00")), []byte(cmp.Or(keys.Hi, "\x00")))
+	}
 }
 
 func (s *limitsServer) set(ctx context.Context, body []byte) (*wire.Frame, error) {
