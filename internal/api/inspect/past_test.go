@@ -80,7 +80,8 @@ func TestWhatDoesNotChangeDoesNotGrow(t *testing.T) {
 		m.Command(wire.KindPut, &pb.PutRequest{Key: []byte(key), Value: make([]byte, size)})
 	}
 	deep := strings.Repeat("d/", maxDepth+1)
-	for _, key := range []string{"still", "rewritten", "longer", "folder/", "folder/x", deep + "x"} {
+	keys := []string{"still", "rewritten", "longer", "folder/", "folder/x", deep + "x"}
+	for _, key := range keys {
 		put(key, 90_000)
 	}
 	put("tiny", 1)
