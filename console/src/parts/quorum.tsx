@@ -21,6 +21,7 @@ export function NoQuorumAtSignIn() {
     <div role="alert">
       <p class="warning">{t.noSignInWithoutQuorum}</p>
       <Command text={`cairn doctor --endpoints ${location.origin}`} />
+      <p class="quiet">{t.addYourOptions}</p>
     </div>
   );
 }

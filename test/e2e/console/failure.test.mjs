@@ -79,5 +79,5 @@ test("without a majority, each page and the sign-in say so, and point to the dia
   assert.equal(program, "cairn");
   const own = ["cacert ca", "cert client", "key client-key"].map((o) => `--${o.replace(" ", `=${process.env.FILES}/`)}.pem`);
   const { stdout } = spawnSync(process.env.SERVER.split(" ")[0], [...args, ...own, "--user=root:stone"], { encoding: "utf8" });
-  assert.match(stdout, /quorum|no leader/);
+  assert.match(stdout, /SEVERE +cluster: the majority is lost/);
 });
