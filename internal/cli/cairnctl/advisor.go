@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/cli/visitor"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
@@ -39,11 +40,11 @@ func (a *app) AwaitReserves(cmd *cobra.Command, cfg *client.Config) error {
 // leaves out a member that tells its status only to an administrator: that one may be healthy.
 func (a *app) visitForReserves(ctx context.Context, cfg *client.Config) []survey.Visit {
 	visits := survey.Survey(cfg.Endpoints, nil, func(endpoint string) survey.Visit {
-		v := visit(ctx, cfg, endpoint, a.Timeout())
+		v := visitor.Visit(ctx, cfg, endpoint, a.Timeout())
 		if v.Report == nil {
 			limited, cancel := context.WithTimeout(ctx, a.Timeout())
 			defer cancel()
-			v.Report, v.Err = reportOfEtcd(limited, cfg, endpoint)
+			v.Report, v.Err = visitor.ReportOfEtcd(limited, cfg, endpoint)
 		}
 		return v
 	})
@@ -55,7 +56,7 @@ func (a *app) visitForReserves(ctx context.Context, cfg *client.Config) []survey
 // TellPromotion implements etcdctl.Advisor. Any etcd counts: it may lead when the learner has
 // caught up, and it drops the wish for a promotion from a request and from a snapshot.
 func (a *app) TellPromotion(cmd *cobra.Command, cfg *client.Config, learner uint64) {
-	visits, _ := a.everyMember(cmd.Context(), cfg)
+	visits, _ := visitor.EveryMember(cmd.Context(), a.Session, cfg)
 	isEtcd := func(v survey.Visit) bool { return v.Report != nil && v.Report.Server == survey.Etcd }
 	if !slices.ContainsFunc(visits, isEtcd) {
 		return

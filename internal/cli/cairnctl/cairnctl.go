@@ -12,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/dump"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/kubecmd"
+	"github.com/cairn-kv/cairn/internal/cli/migrate"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/cli/queuecmd"
 	"github.com/cairn-kv/cairn/internal/cli/render"
@@ -30,8 +31,8 @@ func AddCommands(s *etcdctl.Session) {
 	s.DiagnoseWith(a.diagnose)
 	s.FindSparesWith(isSpare)
 	s.AdviseWith(a)
-	s.Add("", a.upgradeCommand(), a.doctorCommand())
-	s.Add("member", a.memberStatus(), a.migrateCommand())
+	s.Add("", migrate.UpgradeCommand(shared), a.doctorCommand())
+	s.Add("member", a.memberStatus(), migrate.Command(shared))
 	s.Add("member", screens.Top(shared), screens.Browse(shared))
 	s.Add("snapshot", a.snapshotKeep())
 	// These exist only as "cairn NAME". In etcdctl, "lo" must remain short for "lock".

@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/cli/visitor"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
@@ -24,7 +25,7 @@ func (a *app) diagnose(cfg client.Config) {
 	cfg.Username, cfg.Password, cfg.Token = "", "", ""
 	ctx, cancel := context.WithTimeout(a.Context, diagnoseWithin)
 	defer cancel()
-	visits := doctor.WithoutSpares(a.visitAll(ctx, &cfg, cfg.Endpoints))
+	visits := doctor.WithoutSpares(visitor.VisitAll(ctx, a.Session, &cfg, cfg.Endpoints))
 	var found []doctor.Finding
 	for _, v := range visits {
 		if why := cannotServe(ctx, &cfg, v); why != "" {
@@ -53,11 +54,11 @@ const noLeader = "the member has no leader"
 func cannotServe(ctx context.Context, cfg *client.Config, v survey.Visit) string {
 	switch r := v.Report; {
 	case errors.Is(v.Err, doctor.ErrNoUser): // a report needs a user, but /health does not
-		base, dial := route(cfg, v.Endpoint)
+		base, dial := visitor.Route(cfg, v.Endpoint)
 		t := &http.Transport{TLSClientConfig: tlsfiles.Current(cfg.TLS), DialContext: dial}
 		defer t.CloseIdleConnections()
 		var page struct{ Reason string }
-		if getJSON(ctx, t, base, "/health", &page) != nil || page.Reason == "" {
+		if visitor.GetJSON(ctx, t, base, "/health", &page) != nil || page.Reason == "" {
 			return ""
 		} else if page.Reason == "RAFT NO LEADER" {
 			return noLeader + ": it cannot reach a quorum, or an election runs"

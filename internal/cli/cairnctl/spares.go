@@ -8,12 +8,13 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/cli/visitor"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // isSpare asks for a page that needs no user, and that costs a member nothing.
 func isSpare(ctx context.Context, cfg *client.Config, endpoint string) (bool, error) {
-	base, dial := route(cfg, endpoint)
+	base, dial := visitor.Route(cfg, endpoint)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
 		strings.TrimSuffix(base, "/")+"/version", nil)
 	if err != nil {

@@ -15,6 +15,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/cli/migrate"
+	"github.com/cairn-kv/cairn/internal/cli/visitor"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
@@ -33,7 +35,7 @@ members are more than one cluster.`,
 			if err != nil {
 				return err
 			}
-			visits, spares := a.everyMember(cmd.Context(), cfg)
+			visits, spares := visitor.EveryMember(cmd.Context(), a.Session, cfg)
 			slices.SortStableFunc(visits, func(v, w survey.Visit) int {
 				return cmp.Compare(nameOf(v), nameOf(w))
 			})
@@ -102,7 +104,7 @@ func (a *app) statusLines(visits, spares []survey.Visit, finish string) view {
 						advice = append(advice, f.Advice)
 					}
 				}
-				role, behind := roleOf(r), fmt.Sprint(newest-min(newest, r.Applied))
+				role, behind := visitor.RoleOf(r), fmt.Sprint(newest-min(newest, r.Applied))
 				data := words.Size(r.InUse)
 				if v.Report == nil {
 					role, data, behind = "?", "?", "?"
@@ -144,8 +146,8 @@ func (a *app) statusLines(visits, spares []survey.Visit, finish string) view {
 			if _, _, open := doctor.OpenUpgrade(visits); open || doctor.OpenRollback(visits) {
 				t.line("The upgrade is not finished. When you do not want to go back any more, run:")
 				t.line("  %s", finish)
-				if hasArchive(visits) {
-					t.line("%s", olderReaders)
+				if migrate.HasArchive(visits) {
+					t.line("%s", migrate.OlderReaders)
 				}
 			}
 		},

@@ -1,16 +1,19 @@
-package cairnctl
+package migrate
 
 import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -49,13 +52,17 @@ func runProof(t *testing.T, s *fakekv.Server) (code int, output string) {
 	etcds := []survey.Visit{
 		{Endpoint: learner.Addr, Report: &survey.Report{Name: "new", Learner: true}},
 		{Endpoint: s.Addr, Report: &survey.Report{Name: "a"}}}
-	p, stdout, stderr := program(t, s, "", "prove", "--command-timeout", testtime.Patience.String(),
-		"--dial-timeout", testtime.Patience.String())
+	var stdout, stderr strings.Builder
+	p := &etcdctl.Program{Stdout: &stdout, Stderr: &stderr, Environ: []string{},
+		Context: testtime.Context(t), Signals: make(chan os.Signal),
+		Args: []string{"prove", "--command-timeout", testtime.Patience.String(),
+			"--dial-timeout", testtime.Patience.String(), "--endpoints", s.Addr}}
 	p.Extend = func(session *etcdctl.Session) {
 		run := func(cmd *cobra.Command, _ []string) error {
 			cfg, err := session.Configure(cmd, etcdctl.TextOnly)
 			require.NoError(t, err)
-			return (&migration{app: &app{session}, cmd: cmd, cfg: cfg}).prove(etcds)
+			app := &command.App{Session: session}
+			return (&migration{app: app, cmd: cmd, cfg: cfg}).prove(etcds)
 		}
 		session.Add("", &cobra.Command{Use: "prove", RunE: run})
 	}

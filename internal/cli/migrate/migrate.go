@@ -1,4 +1,5 @@
-package cairnctl
+// Package migrate has "cairn migrate", which leads a running etcd cluster to cairn.
+package migrate
 
 import (
 	"cmp"
@@ -14,8 +15,10 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/cli/visitor"
 	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -33,7 +36,8 @@ new endpoints:
     --new m4=http://10.0.0.4:2380 --new m5=http://10.0.0.5:2380 --new m6=http://10.0.0.6:2380`
 
 // migrateCommand guides through the move of all members from etcd to cairn.
-func (a *app) migrateCommand() *cobra.Command {
+// Command returns "member migrate".
+func Command(a *command.App) *cobra.Command {
 	m := &migration{app: a, poll: time.Second}
 	cmd := &cobra.Command{
 		Use:   "migrate",
@@ -58,7 +62,7 @@ func (a *app) migrateCommand() *cobra.Command {
 }
 
 type migration struct {
-	app       *app
+	app       *command.App
 	cmd       *cobra.Command
 	cfg       *client.Config
 	checkOnly bool
@@ -141,9 +145,9 @@ func (m *migration) say(format string, args ...any) {
 // find asks all members, and remembers one endpoint of each. It only warns of spares, because the
 // operator can repair them at any time.
 func (m *migration) find() []survey.Visit {
-	visits, spares := m.app.everyMember(m.cmd.Context(), m.cfg)
+	visits, spares := visitor.EveryMember(m.cmd.Context(), m.app.Session, m.cfg)
 	for _, f := range doctor.UnfitSpares(visits, spares) {
-		m.app.note("Warning: %s: %s.", f.What, f.Advice)
+		m.app.Note("Warning: %s: %s.", f.What, f.Advice)
 	}
 	m.cfg.Endpoints = nil
 	for _, v := range visits {
@@ -154,7 +158,7 @@ func (m *migration) find() []survey.Visit {
 
 // look asks all members at their endpoints.
 func (m *migration) look() []survey.Visit {
-	return m.app.visitAll(m.cmd.Context(), m.cfg, m.cfg.Endpoints)
+	return visitor.VisitAll(m.cmd.Context(), m.app.Session, m.cfg, m.cfg.Endpoints)
 }
 
 func (m *migration) print(visits []survey.Visit) {
@@ -166,7 +170,7 @@ func (m *migration) print(visits []survey.Visit) {
 			fmt.Fprintf(w, "?\t%s\tno answer\t\n", v.Endpoint)
 			continue
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s %s\t%s\n", r.Name, v.Endpoint, r.Server, r.Version, roleOf(r))
+		fmt.Fprintf(w, "%s\t%s\t%s %s\t%s\n", r.Name, v.Endpoint, r.Server, r.Version, visitor.RoleOf(r))
 	}
 	w.Flush()
 	m.say("")

@@ -1,4 +1,4 @@
-package cairnctl
+package migrate
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package cairnctl
+package clustercmd
 
 import (
 	"context"
@@ -26,7 +26,7 @@ func runCluster(line string) (string, error) {
 	var out strings.Builder
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	c := ClusterCommand()
+	c := Command()
 	c.SetArgs(strings.Fields(line))
 	c.SetOut(&out)
 	c.SetErr(io.Discard)

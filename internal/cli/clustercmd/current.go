@@ -1,4 +1,4 @@
-package cairnctl
+package clustercmd
 
 import (
 	"cmp"
@@ -32,7 +32,7 @@ func (s *clusterSetup) keepCurrent(ctx context.Context, c *client.Client, gone s
 
 func (s *clusterSetup) warnOfOldFiles(err error) {
 	reason, _, _ := strings.Cut(err.Error(), "\n")
-	s.line("Warning: the files in %s may not list the present members (%s).", s.word(), reason)
+	s.Line("Warning: the files in %s may not list the present members (%s).", s.word(), reason)
 }
 
 // waitingAt returns the names of the processes that wait for a place, as far as the cluster tells.
@@ -65,13 +65,13 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 		case err != nil:
 			continue // nobody knows its name or its address yet
 		case i < 0:
-			s.line("Warning: the member %s has no folder in %s, so nothing renews its certificates.",
+			s.Line("Warning: the member %s has no folder in %s, so nothing renews its certificates.",
 				m.Name, s.word())
 		}
 		m.PeerURLs = x.PeerURLs
 		m, moving := s.dir.Destination(m)
 		if moving {
-			s.line("Warning: the cluster still has the old address of %s. Start it at %s, and "+
+			s.Line("Warning: the cluster still has the old address of %s. Start it at %s, and "+
 				`run "cairn doctor".`, m.Name, m.Host)
 		}
 		// A list counts voters. Only the learner of "cluster add" is sure to become one.
@@ -101,15 +101,15 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 			func(o clusterdir.Member) bool { return o.Name == m.Name })
 	})
 	if len(changed) > 0 && !s.dir.Local {
-		s.line("\nThese files have a new initial-cluster, which a restore needs. Copy them, or " +
+		s.Line("\nThese files have a new initial-cluster, which a restore needs. Copy them, or " +
 			"their lines that begin with initial-cluster. No member needs a restart:")
 		for _, m := range changed {
 			s.tellCopy(m, "cairn.yaml")
 		}
 	}
 	if moved && unwritten == nil {
-		s.line("\nThe endpoints have changed. Give them to your clients, and read your settings again:")
-		s.line("%s", s.loadSettings())
+		s.Line("\nThe endpoints have changed. Give them to your clients, and read your settings again:")
+		s.Line("%s", s.loadSettings())
 	}
 	return cmp.Or(err, unwritten)
 }
@@ -125,11 +125,11 @@ func (s *clusterSetup) setLists(listed []clusterdir.Member) ([]clusterdir.Member
 
 func (s *clusterSetup) tellInherited(m clusterdir.Member, got clusterdir.Inherited) {
 	if len(got.Shared) > 0 {
-		s.line("It has the options that the others share: %s. Its machine needs the files that "+
+		s.Line("It has the options that the others share: %s. Its machine needs the files that "+
 			"they name.", strings.Join(got.Shared, ", "))
 	}
 	if len(got.Uneven) > 0 {
-		s.line("Warning: the other members have their own values for %s. Set them in %s.",
+		s.Line("Warning: the other members have their own values for %s. Set them in %s.",
 			strings.Join(got.Uneven, ", "), s.word(m.Name, "cairn.yaml"))
 	}
 }

@@ -1,4 +1,4 @@
-package cairnctl
+package visitor
 
 import (
 	"context"
@@ -10,9 +10,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
-// reportOfEtcd makes the report of a member that runs etcd, which has none, from its answers to
+// ReportOfEtcd makes the report of a member that runs etcd, which has none, from its answers to
 // other requests. It knows nothing about the connections between members.
-func reportOfEtcd(
+func ReportOfEtcd(
 	ctx context.Context, cfg *client.Config, endpoint string,
 ) (*survey.Report, error) {
 	one := *cfg

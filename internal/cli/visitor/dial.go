@@ -1,4 +1,4 @@
-package cairnctl
+package visitor
 
 import (
 	"cmp"
@@ -20,8 +20,8 @@ import (
 
 type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// route returns the HTTP URL of an endpoint, and how to connect to it.
-func route(cfg *client.Config, endpoint string) (string, dialer) {
+// Route returns the HTTP URL of an endpoint, and how to connect to it.
+func Route(cfg *client.Config, endpoint string) (string, dialer) {
 	var d net.Dialer
 	switch scheme, rest, _ := strings.Cut(endpoint, ":"); {
 	case scheme == "unix" || scheme == "unixs":
@@ -86,10 +86,11 @@ func showsPeerCertificate(err error) bool {
 // answersProbes reports whether a server has the page with which members probe each other.
 func answersProbes(ctx context.Context, t *http.Transport, base string) bool {
 	var probe struct{ OK bool }
-	return getJSON(ctx, t, base, "/raft/probing", &probe) == nil && probe.OK
+	return GetJSON(ctx, t, base, "/raft/probing", &probe) == nil && probe.OK
 }
 
-func getJSON(ctx context.Context, t *http.Transport, base, path string, into any) error {
+// GetJSON reads a page of a member.
+func GetJSON(ctx context.Context, t *http.Transport, base, path string, into any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
 		strings.TrimSuffix(base, "/")+path, nil)
 	if err != nil {

@@ -1,4 +1,4 @@
-package cairnctl
+package clustercmd
 
 import (
 	"io"

@@ -1,4 +1,4 @@
-package cairnctl
+package migrate
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/cli/visitor"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
@@ -53,10 +54,10 @@ type givenFlags map[string]bool
 func (m *migration) flagsOf(endpoint string) givenFlags {
 	ctx, cancel := m.app.Timed(m.cmd)
 	defer cancel()
-	base, dial := route(m.cfg, endpoint)
+	base, dial := visitor.Route(m.cfg, endpoint)
 	t := &http.Transport{TLSClientConfig: m.cfg.TLS, DialContext: dial, DisableKeepAlives: true}
 	var vars struct{ Cmdline []string }
-	_ = getJSON(ctx, t, base, "/debug/vars", &vars) // without flags, autoTLS asks for a check
+	_ = visitor.GetJSON(ctx, t, base, "/debug/vars", &vars) // without flags, autoTLS asks for a check
 	return parseGivenFlags(vars.Cmdline)
 }
 

@@ -1,4 +1,4 @@
-package cairnctl
+package clustercmd
 
 import (
 	"context"
@@ -37,14 +37,14 @@ func (s *clusterSetup) initUsers(ctx context.Context, _ []string) error {
 	}
 	until, err := s.dir.MarkFounded()
 	if err != nil { // the cluster is ready, and the directory may be read-only
-		s.line("Warning: %s does not record that the cluster has run (%v).", s.word(), err)
-		s.line("So after a loss of all disks, this command would bootstrap an empty cluster. " +
+		s.Line("Warning: %s does not record that the cluster has run (%v).", s.word(), err)
+		s.Line("So after a loss of all disks, this command would bootstrap an empty cluster. " +
 			"To prevent that, run it once with a directory that it can write.")
 	} else if !until.IsZero() && !s.dir.Local {
-		s.line("Until %s UTC, the members would bootstrap a new cluster "+
+		s.Line("Until %s UTC, the members would bootstrap a new cluster "+
 			"if all their disks were empty.",
 			until.UTC().Format(time.DateTime))
-		s.line("To end that now, copy each member's cairn.yaml again.")
+		s.Line("To end that now, copy each member's cairn.yaml again.")
 	}
 	return nil
 }
@@ -62,10 +62,10 @@ func (s *clusterSetup) enableAuth(ctx context.Context, c *client.Client, again b
 	if _, err := c.AuthEnable(ctx); err != nil {
 		return err
 	}
-	s.line("Authentication is on. The users %s and %s log in with their certificates.",
+	s.Line("Authentication is on. The users %s and %s log in with their certificates.",
 		clusterdir.Admin, clusterdir.BackupUser)
 	if again && !status.Enabled {
-		s.line("Warning: it was on before. If nobody has turned it off, the members have lost " +
+		s.Line("Warning: it was on before. If nobody has turned it off, the members have lost " +
 			"their data: stop the backups, and see docs/guide/recovery.md.")
 	}
 	s.keepCurrent(ctx, c, "")

@@ -1,4 +1,4 @@
-package cairnctl
+package clustercmd
 
 import (
 	"context"
@@ -43,16 +43,16 @@ func (s *clusterSetup) remove(ctx context.Context, args []string) error {
 		case len(others) == 0:
 			return fmt.Errorf("%s is the only started member, and cannot be removed", name)
 		case leaving == nil && s.dir.IsSpare(name):
-			s.line("%s is no member. If it waits as a spare, it can join until you stop it.", name)
+			s.Line("%s is no member. If it waits as a spare, it can join until you stop it.", name)
 		case leaving == nil:
-			s.line("%s is no member any more.", name)
+			s.Line("%s is no member any more.", name)
 		default:
 			spares := len(waitingAt(ctx, c))
 			c.SetEndpoints(others...) // the member itself may stop before it responds
 			if err := removeMember(etcdctl.ForGood(ctx), c, leaving.ID); err != nil {
 				return err
 			}
-			s.line("Removed %s.", name)
+			s.Line("Removed %s.", name)
 			if spares > 0 && !leaving.IsLearner {
 				s.awaitSuccessor(ctx, c, list.Members)
 			}
@@ -62,10 +62,10 @@ func (s *clusterSetup) remove(ctx context.Context, args []string) error {
 			return err
 		}
 		s.keepCurrent(ctx, c, name)
-		s.line("Its keys stay valid. Stop it, and erase its data, its copy of the keys, and %s.",
+		s.Line("Its keys stay valid. Stop it, and erase its data, its copy of the keys, and %s.",
 			s.word(name))
-		s.line("Take %s out of the endpoints of your clients, and read your settings again:", gone[0])
-		s.line("%s", s.loadSettings())
+		s.Line("Take %s out of the endpoints of your clients, and read your settings again:", gone[0])
+		s.Line("%s", s.loadSettings())
 		return nil
 	})
 }
@@ -102,11 +102,11 @@ func (s *clusterSetup) awaitSuccessor(ctx context.Context, c *client.Client, bef
 		}
 		for _, m := range list.Members {
 			if !voters[m.ID] && !m.IsLearner && len(m.ClientURLs) > 0 {
-				s.line("The spare %s has taken its place. Add the next machine with --spare.", m.Name)
+				s.Line("The spare %s has taken its place. Add the next machine with --spare.", m.Name)
 				return
 			}
 		}
 	}
-	s.line(`Warning: no spare has taken its place yet, so the cluster tolerates one failure ` +
+	s.Line(`Warning: no spare has taken its place yet, so the cluster tolerates one failure ` +
 		`less. "cairn status" tells what the spare waits for.`)
 }

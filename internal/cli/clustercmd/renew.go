@@ -1,4 +1,4 @@
-package cairnctl
+package clustercmd
 
 import (
 	"context"
@@ -20,7 +20,7 @@ func (s *clusterSetup) renew(ctx context.Context, _ []string) error {
 	s.tellExpiry()
 	s.tellCopies(moves, "*.crt")
 	if next := s.dir.NextStep(); next != clusterdir.Trust {
-		s.line("The change of the CAs is not finished. Its next step is --ca %s.", next)
+		s.Line("The change of the CAs is not finished. Its next step is --ca %s.", next)
 	}
 	if len(moves) > 0 {
 		s.tellMoves(moves)
@@ -53,25 +53,25 @@ func (s *clusterSetup) tellCopies(moves []clusterdir.Move, pattern string) {
 			}
 		}
 		if user := path.Base(folder); file == "client.crt" && user != clusterdir.Admin {
-			s.line("Copy %s/%s to the client %s.", s.word(folder), pattern, user)
+			s.Line("Copy %s/%s to the client %s.", s.word(folder), pattern, user)
 		}
 	}
 }
 
 func (s *clusterSetup) tellMoves(moves []clusterdir.Move) {
 	for _, m := range moves {
-		s.line("\n%s moves to %s. Restart it there with its new files:", m.Name, m.ClientURL())
+		s.Line("\n%s moves to %s. Restart it there with its new files:", m.Name, m.ClientURL())
 		if s.dir.Local {
-			s.line("  cairn --config-file %s", s.word(m.Name, "cairn.yaml"))
+			s.Line("  cairn --config-file %s", s.word(m.Name, "cairn.yaml"))
 			continue
 		}
 		s.tellCopy(m.Member, "*")
 		s.tellRemote(m.Member, "systemctl restart --no-block cairn")
 	}
-	s.line("\nThen run each \"member update\" that the doctor prints, " +
+	s.Line("\nThen run each \"member update\" that the doctor prints, " +
 		"and give your clients the new endpoints:")
-	s.line("%s", s.loadSettings())
-	s.line("  cairn doctor")
+	s.Line("%s", s.loadSettings())
+	s.Line("  cairn doctor")
 }
 
 func (s *clusterSetup) rotate(step clusterdir.RotationStep) error {
@@ -80,18 +80,18 @@ func (s *clusterSetup) rotate(step clusterdir.RotationStep) error {
 	}
 	switch step {
 	case clusterdir.Trust:
-		s.line("Step 1 of 3: the new files trust the old and the new CAs.")
+		s.Line("Step 1 of 3: the new files trust the old and the new CAs.")
 		s.tellCopies(nil, "*.crt")
 	case clusterdir.Switch:
-		s.line("Step 2 of 3: the new files have new keys, and certificates of the new CAs.")
+		s.Line("Step 2 of 3: the new files have new keys, and certificates of the new CAs.")
 		s.tellExpiry()
 		s.tellCopies(nil, "*.{crt,key}")
 	case clusterdir.Retire:
-		s.line("Step 3 of 3: the new files trust only the new CAs.")
+		s.Line("Step 3 of 3: the new files trust only the new CAs.")
 		s.tellCopies(nil, "*.crt")
 		return nil
 	}
-	s.line("\nWhen all members and clients use these files, run: cairn cluster renew %s --ca %s",
+	s.Line("\nWhen all members and clients use these files, run: cairn cluster renew %s --ca %s",
 		s.word(), s.dir.NextStep())
 	return nil
 }

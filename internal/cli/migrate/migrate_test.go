@@ -1,4 +1,4 @@
-package cairnctl
+package migrate
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -90,7 +91,8 @@ func TestTheCheckReadsTheFlagsOfEachEtcd(t *testing.T) {
 		urls = append(urls, s.URL)
 	}
 	var out strings.Builder
-	p := etcdctl.Program{Extend: AddCommands, Environ: []string{}, Stdout: &out, Stderr: &out,
+	extend := func(s *etcdctl.Session) { s.Add("member", Command(&command.App{Session: s})) }
+	p := etcdctl.Program{Extend: extend, Environ: []string{}, Stdout: &out, Stderr: &out,
 		Args: []string{"member", "migrate", "--check", "--endpoints", strings.Join(urls, ","),
 			"--command-timeout", testtime.Patience.String()}}
 	require.Equal(t, 1, p.Run())

@@ -1,4 +1,4 @@
-package cairnctl
+package migrate
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -22,15 +23,18 @@ version of that etcd. This command raises both, and so ends the rollback.
 All members must run the same release of cairn, and answer.
 Upgrade standbys and other readers of the archive first.`
 
-const olderReaders = "Upgrade all standbys: older ones cannot read the archive after the finish."
+// OlderReaders is the advice for a cluster with an archive.
+const OlderReaders = "Upgrade all standbys: older ones cannot read the archive after the finish."
 
-func hasArchive(visits []survey.Visit) bool {
+// HasArchive reports whether a member writes an archive.
+func HasArchive(visits []survey.Visit) bool {
 	return slices.ContainsFunc(visits, func(v survey.Visit) bool {
 		return v.Report != nil && v.Report.Archive != nil
 	})
 }
 
-func (a *app) upgradeCommand() *cobra.Command {
+// UpgradeCommand returns "upgrade", whose last step is also that of a move.
+func UpgradeCommand(a *command.App) *cobra.Command {
 	return etcdctl.Group("upgrade", "Upgrade related commands", &cobra.Command{
 		Use:   "finish",
 		Short: "Turns on the formats of the new release, and ends the rollback",
@@ -72,8 +76,8 @@ func (m *migration) finish() error {
 		m.say("The cluster has version %s already%s.", before, andLevel(visits))
 		return nil
 	}
-	if hasArchive(visits) {
-		m.app.note("%s", olderReaders)
+	if HasArchive(visits) {
+		m.app.Note("%s", OlderReaders)
 	}
 	endpoint := visits[0].Endpoint
 	for try := range mostLooks {

@@ -1,4 +1,5 @@
-package cairnctl
+// Package clustercmd has "cairn cluster". Package clusterdir keeps its files.
+package clustercmd
 
 import (
 	"context"
@@ -18,12 +19,13 @@ import (
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
+	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
 // clusterSetup is one run of "cairn cluster".
 type clusterSetup struct {
-	text
+	command.Text
 	shell        words.Shell
 	dir          clusterdir.Dir
 	members      []string
@@ -36,9 +38,9 @@ type clusterSetup struct {
 	rotationStep string
 }
 
-// ClusterCommand returns "cairn cluster". It takes no flags and variables of etcdctl: its directory
+// Command returns "cairn cluster". It takes no flags and variables of etcdctl: its directory
 // says how to connect, so that it cannot change another cluster.
-func ClusterCommand() *cobra.Command {
+func Command() *cobra.Command {
 	s := &clusterSetup{shell: words.LocalShell, dir: clusterdir.Dir{Now: time.Now().UTC()}}
 	create := s.command("new DIR --member NAME=HOST ...", 1, s.create,
 		"Write the certificates and the configuration of a new cluster")
@@ -121,16 +123,16 @@ func (s *clusterSetup) create(_ context.Context, args []string) (err error) {
 	if err := s.dir.Create(args[0], members); err != nil {
 		return err
 	}
-	s.line("Wrote %s. Keep it private, and back it up: only it has the keys of the CAs.", s.word())
+	s.Line("Wrote %s. Keep it private, and back it up: only it has the keys of the CAs.", s.word())
 	s.tellExpiry()
 	if len(members) < 3 {
-		s.line("Warning: a cluster needs three members to survive the loss of one.")
+		s.Line("Warning: a cluster needs three members to survive the loss of one.")
 	}
 	s.tellStart(members...)
-	s.line("\nThen turn on authentication, and use the cluster:")
-	s.line("  cairn cluster init %s", s.word())
-	s.line("%s", s.loadSettings())
-	s.line("  cairn status")
+	s.Line("\nThen turn on authentication, and use the cluster:")
+	s.Line("  cairn cluster init %s", s.word())
+	s.Line("%s", s.loadSettings())
+	s.Line("  cairn status")
 	return nil
 }
 
@@ -162,18 +164,18 @@ func (s *clusterSetup) client(ctx context.Context, args []string) error {
 	}
 	s.tellExpiry()
 	if len(s.prefixes) == 0 {
-		s.line("No user was created: --prefix does that, or \"cairn user add %s --no-password\".", name)
-		s.line("Never create a deleted user again: its old certificate would work, too.")
-		s.line("Until \"cairn cluster init\" has run, each certificate allows everything.")
+		s.Line("No user was created: --prefix does that, or \"cairn user add %s --no-password\".", name)
+		s.Line("Never create a deleted user again: its old certificate would work, too.")
+		s.Line("Until \"cairn cluster init\" has run, each certificate allows everything.")
 	}
-	s.line("\nCopy %s to the client. In that folder, it connects with:",
+	s.Line("\nCopy %s to the client. In that folder, it connects with:",
 		filepath.Dir(s.dir.ClientFiles(name).Cert))
-	s.line("  --endpoints %s --cacert ca.crt --cert client.crt --key client.key",
+	s.Line("  --endpoints %s --cacert ca.crt --cert client.crt --key client.key",
 		s.shell.Word(strings.Join(endpoints, ",")))
 	if s.withPassword {
-		s.line("Over HTTP, it also logs in, with the content of the file %s.", clusterdir.PasswordFile)
+		s.Line("Over HTTP, it also logs in, with the content of the file %s.", clusterdir.PasswordFile)
 	} else {
-		s.line("The certificate names the user for gRPC only. For HTTP, see --with-password.")
+		s.Line("The certificate names the user for gRPC only. For HTTP, see --with-password.")
 	}
 	return nil
 }
@@ -188,14 +190,14 @@ func (s *clusterSetup) browser(_ context.Context, args []string) error {
 		return err
 	}
 	folder := filepath.Dir(s.dir.ClientFiles(args[1]).Cert)
-	s.line("In the certificate settings of the browser:")
-	s.line("1. Trust %s as an authority.",
+	s.Line("In the certificate settings of the browser:")
+	s.Line("1. Trust %s as an authority.",
 		filepath.Join(folder, clusterdir.BrowserCA))
-	s.line("   It holds only for localhost, the hosts of the members, and their subdomains.")
-	s.line("2. Import %s as your certificate. Its password is %s",
+	s.Line("   It holds only for localhost, the hosts of the members, and their subdomains.")
+	s.Line("2. Import %s as your certificate. Its password is %s",
 		filepath.Join(folder, clusterdir.BrowserPair), password)
-	s.line("3. Open %s%s", endpoints[0], console.Path)
-	s.line("Do this again after \"cairn cluster renew\", and for new members.")
+	s.Line("3. Open %s%s", endpoints[0], console.Path)
+	s.Line("Do this again after \"cairn cluster renew\", and for new members.")
 	return nil
 }
 
@@ -205,19 +207,19 @@ func (s *clusterSetup) word(names ...string) string {
 }
 
 func (s *clusterSetup) tellExpiry() {
-	s.line("The first new certificate expires on %s. Before that day, run: cairn cluster renew %s",
+	s.Line("The first new certificate expires on %s. Before that day, run: cairn cluster renew %s",
 		s.dir.Expiry().Format(time.DateOnly), s.word())
 }
 
 func (s *clusterSetup) tellStart(members ...clusterdir.Member) {
 	if s.dir.Local {
-		s.line("\nStart each new member in its own terminal:")
+		s.Line("\nStart each new member in its own terminal:")
 		for _, m := range members {
-			s.line("  cairn --config-file %s", s.word(m.Name, "cairn.yaml"))
+			s.Line("  cairn --config-file %s", s.word(m.Name, "cairn.yaml"))
 		}
 		return
 	}
-	s.line("\nInstall the Debian package on each new machine. Copy its files, and start it:")
+	s.Line("\nInstall the Debian package on each new machine. Copy its files, and start it:")
 	for _, m := range members {
 		s.tellCopy(m, "*")
 		s.tellRemote(m, "cd "+clusterdir.ConfigDir+" && chown cairn: *.crt *.key *.secret && "+

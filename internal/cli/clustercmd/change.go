@@ -1,4 +1,4 @@
-package cairnctl
+package clustercmd
 
 import (
 	"cmp"
@@ -97,7 +97,7 @@ func (s *clusterSetup) grant(ctx context.Context, user, password string) error {
 				client.PermissionType(access)); err != nil {
 				return err
 			}
-			s.line("The role %s lets the user %s %s the prefix %q.", role, user, verbs, p)
+			s.Line("The role %s lets the user %s %s the prefix %q.", role, user, verbs, p)
 		}
 		s.keepCurrent(ctx, c, "")
 		return nil
@@ -125,7 +125,7 @@ func (s *clusterSetup) checkNotDeleted(ctx context.Context, user string) error {
 		}
 		return err
 	}); err != nil && !errors.Is(err, rpctypes.ErrRoleNotFound) {
-		s.line("Warning: the cluster could not be asked whether %s is a deleted user.", user)
+		s.Line("Warning: the cluster could not be asked whether %s is a deleted user.", user)
 	}
 	if deleted {
 		return errDeleted(user)
@@ -177,7 +177,7 @@ func (s *clusterSetup) addSpare(
 	if err != nil {
 		return err
 	}
-	s.line("Wrote the spare %s. It replaces a voter that is silent for 10 minutes.", m.Name)
+	s.Line("Wrote the spare %s. It replaces a voter that is silent for 10 minutes.", m.Name)
 	s.tellInherited(m, inherited)
 	s.tellExpiry()
 	s.tellStart(m)
@@ -213,8 +213,8 @@ func (s *clusterSetup) add(ctx context.Context, _ []string) error {
 			return err
 		}
 		s.keepCurrent(ctx, c, "")
-		s.line("\nThen give your clients the endpoint %s, and read your settings again:", m.ClientURL())
-		s.line("%s", s.loadSettings())
+		s.Line("\nThen give your clients the endpoint %s, and read your settings again:", m.ClientURL())
+		s.Line("%s", s.loadSettings())
 		return nil
 	})
 }
@@ -232,7 +232,7 @@ func (s *clusterSetup) addVoter(
 	if err != nil {
 		return err
 	}
-	s.line("Added %s. It votes as soon as it has all data.", m.Name)
+	s.Line("Added %s. It votes as soon as it has all data.", m.Name)
 	s.tellInherited(m, inherited)
 	s.tellExpiry()
 	s.tellStart(m)

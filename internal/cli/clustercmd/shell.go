@@ -1,4 +1,4 @@
-package cairnctl
+package clustercmd
 
 import (
 	"fmt"
@@ -33,13 +33,13 @@ func (s *clusterSetup) withSettings(command string) string {
 }
 
 func (s *clusterSetup) tellRemote(m clusterdir.Member, command string) {
-	s.line("  ssh root@%s %s", m.Host, s.shell.Word(command))
+	s.Line("  ssh root@%s %s", m.Host, s.shell.Word(command))
 }
 
 func (s *clusterSetup) tellCopy(m clusterdir.Member, pattern string) {
 	// scp wants an IPv6 address in brackets, too.
 	target := "root@" + net.JoinHostPort(m.Host, clusterdir.ConfigDir+"/")
-	s.line("  scp %s %s", s.filesIn(m.Name, pattern), s.shell.Word(target))
+	s.Line("  scp %s %s", s.filesIn(m.Name, pattern), s.shell.Word(target))
 }
 
 // filesIn returns the arguments of scp for a pattern such as *.crt or *.{crt,key}.
