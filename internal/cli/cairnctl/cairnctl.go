@@ -7,11 +7,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/against"
 	"github.com/cairn-kv/cairn/internal/cli/apply"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/dump"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/kubecmd"
+	"github.com/cairn-kv/cairn/internal/cli/limitcmd"
+	"github.com/cairn-kv/cairn/internal/cli/membercmd"
 	"github.com/cairn-kv/cairn/internal/cli/migrate"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/cli/queuecmd"
@@ -31,6 +34,9 @@ func AddCommands(s *etcdctl.Session) {
 	s.DiagnoseWith(a.diagnose)
 	s.FindSparesWith(isSpare)
 	s.AdviseWith(a)
+	against.AddTo(s.Find("check"), s)
+	s.Add("", limitcmd.Command(shared))
+	s.Add("member", membercmd.Replace(s), membercmd.Shrink(s))
 	s.Add("", migrate.UpgradeCommand(shared), a.doctorCommand())
 	s.Add("member", a.memberStatus(), migrate.Command(shared))
 	s.Add("member", screens.Top(shared), screens.Browse(shared))

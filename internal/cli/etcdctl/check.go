@@ -29,10 +29,8 @@ const (
 )
 
 func (a *app) checkCommand() *cobra.Command {
-	c := group("check", "commands for checking properties of the etcd cluster", a.checkPerf(),
+	return group("check", "commands for checking properties of the etcd cluster", a.checkPerf(),
 		a.checkScale())
-	a.checkAgainst(c)
-	return c
 }
 
 // checkFlags has the flags that both checks share.

@@ -67,7 +67,7 @@ func TestCheckAgainst(t *testing.T) {
 			require.Equal(t, tc.code, p.Run(), errs.String())
 			got := strings.NewReplacer(first.Addr, "A", second.Addr, "B").Replace(out.String())
 			if name == "many" {
-				require.Equal(t, mostDifferences+2, strings.Count(got, "\n"))
+				require.Equal(t, 100+2, strings.Count(got, "\n"))
 				got = got[strings.Index(got, "and "):]
 			}
 			require.Equal(t, tc.want, got)

@@ -41,6 +41,9 @@ type result struct {
 	code     int
 }
 
+// ExtendInTests adds the commands of other packages that share the examples of this one.
+var ExtendInTests func(*Session)
+
 // run executes one command line against a fake server, without environment variables.
 func run(t *testing.T, s *fakekv.Server, stdin string, args ...string) result {
 	t.Helper()
@@ -67,7 +70,7 @@ func program(
 	p := &Program{
 		Args: args, Stdin: strings.NewReader(stdin), Stdout: out, Stderr: errs,
 		Environ: []string{"PATH=" + os.Getenv("PATH")}, Context: ctx, Signals: make(chan os.Signal),
-		Sleep: noSleep,
+		Sleep: noSleep, Extend: ExtendInTests,
 	}
 	if s != nil && memnet.Has(s.Addr) {
 		p.DialOptions = []grpc.DialOption{grpc.WithContextDialer(dialInMemory)}

@@ -22,6 +22,7 @@ func withLimits(t *testing.T) func(*fakekv.Server) {
 			out := new(syncBuffer)
 			p := Program{Args: strings.Fields("limit set --endpoints " + s.Addr + " " + line),
 				Stdout: out, Stderr: out, Environ: []string{}, Context: context.Background(),
+				Extend:      ExtendInTests,
 				Signals:     make(chan os.Signal),
 				DialOptions: []grpc.DialOption{grpc.WithContextDialer(memnet.Dial)}}
 			require.Zero(t, p.Run(), out)

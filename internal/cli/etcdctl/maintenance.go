@@ -206,7 +206,7 @@ func (a *app) moveFromAnywhere(
 		return nil, 0, err
 	}
 	atLeader := *cfg
-	atLeader.Endpoints = find(list.Members, st.Leader).GetClientURLs()
+	atLeader.Endpoints = FindMember(list.Members, st.Leader).GetClientURLs()
 	return a.moveAtLeader(ctx, &atLeader, target)
 }
 

@@ -20,8 +20,8 @@ const memberFormats = simple | asJSON | protobuf
 
 func (a *app) memberCommand() *cobra.Command {
 	return group("member", "Membership related commands",
-		a.memberAdd(), a.memberRemove(), a.memberReplace(), a.memberUpdate(), a.memberList(),
-		a.memberPromote(), a.memberHeal(), a.memberShrink())
+		a.memberAdd(), a.memberRemove(), a.memberUpdate(), a.memberList(),
+		a.memberPromote(), a.memberHeal())
 }
 
 // memberID parses the only argument of a member command, an ID in hexadecimal.
@@ -79,7 +79,7 @@ func (a *app) memberAdd() *cobra.Command {
 				add = c.MemberAddAsLearner
 			}
 			if promote {
-				ctx = autoPromote(ctx)
+				ctx = AutoPromote(ctx)
 			}
 			resp, err := add(ctx, strings.Split(urls, ","))
 			if err != nil {
@@ -96,7 +96,7 @@ func (a *app) memberAdd() *cobra.Command {
 	cmd.Flags().BoolVar(&learner, "learner", false, "indicates if the new member is raft learner")
 	cmd.Flags().BoolVar(&promote, "auto-promote", false,
 		"add a learner that the leader promotes once it has caught up")
-	anyVersion(cmd, &etcd)
+	AddNewIsEtcdFlag(cmd, &etcd)
 	return cmd
 }
 

@@ -1,7 +1,11 @@
 package etcdctl
 
 import (
+	"fmt"
 	"strconv"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/spf13/cobra"
 
@@ -32,9 +36,39 @@ func (a *app) memberByName(cmd *cobra.Command, cfg *client.Config, word string) 
 	if err != nil {
 		return 0, err
 	}
-	id, err := findByIDOrName(list.Members, word)
+	id, err := MemberByIDOrName(list.Members, word)
 	if _, notID := memberID([]string{word}); err != nil && notID != nil {
 		return 0, badArgs("%q: %w. `cairn member list` shows names and IDs", word, err)
 	}
 	return id, err
+}
+
+// FindMember returns the member with an ID, or nil.
+func FindMember(members []*pb.Member, id uint64) *pb.Member {
+	for _, m := range members {
+		if m.ID == id {
+			return m
+		}
+	}
+	return nil
+}
+
+// MemberByIDOrName returns the ID of the one member that a word names.
+func MemberByIDOrName(members []*pb.Member, word string) (uint64, error) {
+	if id, err := memberID([]string{word}); err == nil && FindMember(members, id) != nil {
+		return id, nil
+	}
+	var ids []uint64
+	for _, m := range members {
+		if m.Name == word && word != "" {
+			ids = append(ids, m.ID)
+		}
+	}
+	switch len(ids) {
+	case 0:
+		return 0, rpctypes.ErrMemberNotFound
+	case 1:
+		return ids[0], nil
+	}
+	return 0, fmt.Errorf("the members %x have the name %q: give the ID", ids, word)
 }

@@ -21,8 +21,8 @@ const (
 	answerWithin = 2 * time.Second
 )
 
-// anyVersion adds the flag that skips checkVersions.
-func anyVersion(cmd *cobra.Command, to *bool) {
+// AddNewIsEtcdFlag adds the flag that skips checkVersions.
+func AddNewIsEtcdFlag(cmd *cobra.Command, to *bool) {
 	cmd.Flags().BoolVar(to, "new-is-etcd", false,
 		"the new member runs etcd: do not check whether the others can read cairn's log entries")
 }
@@ -41,7 +41,7 @@ func (a *app) checkVersions(cmd *cobra.Command, c *client.Client) error {
 	}
 	slices.Sort(endpoints)
 	endpoints = slices.Compact(endpoints)
-	for i, s := range a.statusOf(cmd.Context(), c, endpoints) {
+	for i, s := range StatusOf(cmd.Context(), c, endpoints) {
 		if s != nil && s.Version != "" && wire.CompareVersions(s.Version, oldestBeside) < 0 {
 			return fmt.Errorf("the member at %s runs etcd %s, which cannot read cairn's log entries: upgrade it to etcd 3.5 first, or add an etcd member with --new-is-etcd", endpoints[i], s.Version)
 		}
@@ -59,8 +59,8 @@ func (a *app) members(cmd *cobra.Command, c *client.Client) ([]*pb.Member, error
 	return resp.Members, nil
 }
 
-// statusOf returns the status of each endpoint, or nil for one that does not answer.
-func (a *app) statusOf(
+// StatusOf returns the status of each endpoint, or nil for one that does not answer.
+func StatusOf(
 	ctx context.Context, c *client.Client, endpoints []string,
 ) []*client.StatusResponse {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
@@ -76,12 +76,4 @@ func (a *app) statusOf(
 	}
 	wg.Wait()
 	return out
-}
-
-// answers reports whether a member answers at one of its client URLs.
-func (a *app) answers(ctx context.Context, c *client.Client, m *pb.Member) bool {
-	return slices.ContainsFunc(a.statusOf(ctx, c, m.ClientURLs),
-		func(s *client.StatusResponse) bool {
-			return s != nil
-		})
 }

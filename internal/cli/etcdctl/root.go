@@ -16,7 +16,7 @@ const (
 	groupKV          = "kv"
 	groupMaintenance = "maintenance"
 	groupConcurrency = "concurrency"
-	groupAuth        = "auth"
+	GroupAuth        = "auth" // for a command that another package adds
 	groupUtility     = "utility"
 )
 
@@ -49,7 +49,7 @@ func (a *app) rootCommand() *cobra.Command {
 		&cobra.Group{ID: groupKV, Title: "Key-value commands:"},
 		&cobra.Group{ID: groupMaintenance, Title: "Cluster maintenance commands:"},
 		&cobra.Group{ID: groupConcurrency, Title: "Concurrency commands:"},
-		&cobra.Group{ID: groupAuth, Title: "Authentication commands:"},
+		&cobra.Group{ID: GroupAuth, Title: "Authentication commands:"},
 		&cobra.Group{ID: groupUtility, Title: "Utility commands:"},
 	)
 	root.SetHelpCommandGroupID(groupUtility)
@@ -64,8 +64,7 @@ func (a *app) rootCommand() *cobra.Command {
 			a.endpointCommand(), a.moveLeaderCommand(), a.memberCommand(), a.snapshotCommand(),
 			a.downgradeCommand()}},
 		{groupConcurrency, []*cobra.Command{a.lockCommand(), a.electCommand()}},
-		{groupAuth, []*cobra.Command{a.authCommand(), a.userCommand(), a.roleCommand(),
-			a.limitCommand()}},
+		{GroupAuth, []*cobra.Command{a.authCommand(), a.userCommand(), a.roleCommand()}},
 		{groupUtility, []*cobra.Command{a.mirrorCommand(), a.checkCommand(), a.completionCommand(),
 			a.versionCommand(), a.optionsCommand()}},
 	} {

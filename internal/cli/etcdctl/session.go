@@ -2,7 +2,6 @@ package etcdctl
 
 import (
 	"context"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,8 +22,11 @@ type Formats = format
 
 // The formats that an added command can have.
 const (
-	TextOnly   Formats = plain
-	TextOrJSON Formats = simple | asJSON
+	TextOnly    Formats = plain
+	Simple      Formats = simple // as TextOnly, but it refuses another --write-out
+	TextOrJSON  Formats = simple | asJSON
+	AllButTable Formats = kvFormats
+	AllFormats  Formats = kvFormats | table
 )
 
 // ErrReported ends a command with exit code 1, and prints nothing.
@@ -36,8 +38,17 @@ func ExitSilently(code int) error { return silently(code) }
 // BadArgs returns an error for wrong arguments or flag values.
 func BadArgs(format string, args ...any) error { return badArgs(format, args...) }
 
-// AutoPromote makes the leader promote the learner that a call adds, once it has caught up.
-func AutoPromote(ctx context.Context) context.Context { return autoPromote(ctx) }
+// AutoPromote asks the leader to promote the new learner once it has caught up. etcd servers ignore
+// this, and the learner stays a learner.
+func AutoPromote(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "cairn-auto-promote", "true")
+}
+
+// ForGood tells autopilot that the lists of other machines are outdated if they name the member
+// that a call removes. etcd ignores this, and so does a cluster below level 4.
+func ForGood(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "cairn-for-good", "true")
+}
 
 // strictPassword makes cairn refuse a new password that the user cannot get. etcd reports success.
 func strictPassword(ctx context.Context) context.Context {
@@ -49,11 +60,17 @@ func Group(use, short string, cmds ...*cobra.Command) *cobra.Command {
 	return group(use, short, cmds...)
 }
 
+// Find returns a command of etcdctl, such as "member list".
+func (s *Session) Find(path string) *cobra.Command {
+	c, _, _ := s.app.root.Find(strings.Fields(path))
+	return c
+}
+
 // Add adds commands below a command of etcdctl, or at the top if parent is empty.
 func (s *Session) Add(parent string, cmds ...*cobra.Command) {
-	to, _, _ := s.app.root.Find(strings.Fields(parent))
+	to := s.Find(parent)
 	for _, c := range cmds {
-		if parent == "" {
+		if parent == "" && c.GroupID == "" {
 			c.GroupID = groupMaintenance
 		}
 		to.AddCommand(c)
@@ -74,6 +91,11 @@ func (s *Session) Connect(cfg client.Config) (*client.Client, error) {
 	return s.app.connectToAny(cfg)
 }
 
+// ConnectExactly creates a client for these endpoints, without the spares of admin.env.
+func (s *Session) ConnectExactly(cfg client.Config) (*client.Client, error) {
+	return s.app.connect(cfg)
+}
+
 // ConnectTo creates a client for a single endpoint.
 func (s *Session) ConnectTo(cfg *client.Config, endpoint string) (*client.Client, error) {
 	return s.app.connectTo(cfg, endpoint)
@@ -81,6 +103,9 @@ func (s *Session) ConnectTo(cfg *client.Config, endpoint string) (*client.Client
 
 // Timeout returns the time limit of one short request.
 func (s *Session) Timeout() time.Duration { return s.app.flags.commandTimeout }
+
+// LongestSilence returns how long a command without a time limit waits for a silent cluster.
+func (s *Session) LongestSilence() time.Duration { return s.app.longestSilence() }
 
 // Timed returns a context that ends after Timeout.
 func (s *Session) Timed(cmd *cobra.Command) (context.Context, context.CancelFunc) {
@@ -97,19 +122,4 @@ func (s *Session) SaveSnapshot(
 	ctx context.Context, cfg client.Config, path string,
 ) (string, error) {
 	return s.app.saveSnapshot(ctx, cfg, path)
-}
-
-// ReplaceMember does the work of "member replace". If verify rejects the new voter, the old member
-// stays.
-func (s *Session) ReplaceMember(
-	cmd *cobra.Command, cfg *client.Config, old uint64, name, peerURLs string,
-	verify func(added uint64) error,
-) error {
-	out, err := s.app.newOutput(simple)
-	if err != nil {
-		return err
-	}
-	r := replacement{app: s.app, cmd: cmd, cfg: cfg, out: out, old: old, name: name, urls: peerURLs,
-		verify: verify}
-	return r.run(strconv.FormatUint(r.old, 16), 0, false)
 }

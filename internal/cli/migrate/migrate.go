@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/cli/membercmd"
 	"github.com/cairn-kv/cairn/internal/cli/visitor"
 	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -371,7 +372,7 @@ func (m *migration) replaceAll(old []survey.Visit) error {
 		verify := func(added uint64) error {
 			return m.sameData(func() error { return m.compareNewcomer(&remaining, added) })
 		}
-		err = m.app.ReplaceMember(m.cmd, m.cfg, id, name, urls, verify)
+		err = membercmd.ReplaceVerified(m.app.Session, m.cmd, m.cfg, id, name, urls, verify)
 		if err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-package etcdctl
+package membercmd
 
 import (
 	"context"
@@ -11,20 +11,16 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
-// ForGood tells autopilot that the lists of other machines are outdated if they name the member
-// that a call removes. etcd ignores this, and so does a cluster below level 4.
-func ForGood(ctx context.Context) context.Context {
-	return metadata.AppendToOutgoingContext(ctx, "cairn-for-good", "true")
-}
-
-func (a *app) memberShrink() *cobra.Command {
+// Shrink removes all members but some.
+func Shrink(a *etcdctl.Session) *cobra.Command {
 	var keep []string
 	var ifRunning bool
 	cmd := &cobra.Command{
@@ -32,13 +28,13 @@ func (a *app) memberShrink() *cobra.Command {
 		Short: "Checks that some members work, and removes all others one by one",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(keep) == 0 || len(args) > 0 {
-				return badArgs("name the members that stay, as in --keep m1,m2,m3")
+				return etcdctl.BadArgs("name the members that stay, as in --keep m1,m2,m3")
 			}
 			var members []*pb.Member
-			_, c, err := a.session(cmd, simple)
+			c, err := (&command.App{Session: a}).Open(cmd, etcdctl.Simple)
 			if err == nil {
 				defer func() { _ = c.Close() }()
-				members, err = a.members(cmd, c)
+				members, err = a.Members(cmd, c)
 			}
 			if err != nil && ifRunning && !errors.Is(err, rpctypes.ErrAuthFailed) {
 				_, err = fmt.Fprintf(a.Stderr, "Nobody was removed: %v\n", err)
@@ -48,8 +44,8 @@ func (a *app) memberShrink() *cobra.Command {
 			}
 			var kept []*pb.Member
 			for _, word := range keep {
-				if id, err := findByIDOrName(members, word); err == nil {
-					kept = append(kept, find(members, id))
+				if id, err := etcdctl.MemberByIDOrName(members, word); err == nil {
+					kept = append(kept, etcdctl.FindMember(members, id))
 				} else if !ifRunning || !errors.Is(err, rpctypes.ErrMemberNotFound) {
 					return fmt.Errorf("--keep %s: %w", word, err)
 				}
@@ -60,7 +56,7 @@ func (a *app) memberShrink() *cobra.Command {
 			// A hook, such as that of the chart, also changes all lists. A later list with the same
 			// addresses is not outdated then: it has to grow the cluster again.
 			if !cmd.Flags().Changed("if-running") {
-				cmd.SetContext(ForGood(cmd.Context()))
+				cmd.SetContext(etcdctl.ForGood(cmd.Context()))
 			}
 			return (&replacement{app: a, cmd: cmd, c: c}).shrink(members, kept, len(keep))
 		},
@@ -77,7 +73,7 @@ func (r *replacement) shrink(members, kept []*pb.Member, size int) (err error) {
 	for _, m := range members {
 		switch {
 		case slices.Contains(kept, m):
-		case m.IsLearner || !r.app.answers(r.cmd.Context(), r.c, m):
+		case m.IsLearner || !answers(r.cmd.Context(), r.c, m):
 			down = append(down, m) // they go first, so that the quorum never needs them
 		default:
 			up = append(up, m)
@@ -104,7 +100,7 @@ func (r *replacement) shrink(members, kept []*pb.Member, size int) (err error) {
 	}
 	var names []string
 	for _, m := range members {
-		if find(kept, m.ID) == nil {
+		if etcdctl.FindMember(kept, m.ID) == nil {
 			return fmt.Errorf("%s has joined meanwhile: stop all spares, and repeat the command",
 				m.Name)
 		}
@@ -118,7 +114,7 @@ func (r *replacement) shrink(members, kept []*pb.Member, size int) (err error) {
 
 // checkJoiners fails if a process waits that would take the place of a removed member.
 func (r *replacement) checkJoiners(size int) error {
-	ctx, cancel := r.app.timed(r.cmd)
+	ctx, cancel := r.app.Timed(r.cmd)
 	defer cancel()
 	report, err := inspectpb.NewInspectClient(r.c.ActiveConnection()).
 		Cluster(ctx, &inspectpb.ClusterRequest{})
@@ -139,7 +135,7 @@ func (r *replacement) useOnly(ctx context.Context, members []*pb.Member) error {
 	var endpoints []string
 	for _, m := range members {
 		urls := m.ClientURLs
-		i := slices.IndexFunc(r.app.statusOf(ctx, r.c, urls), func(s *client.StatusResponse) bool {
+		i := slices.IndexFunc(etcdctl.StatusOf(ctx, r.c, urls), func(s *client.StatusResponse) bool {
 			return s != nil && s.Header.GetMemberId() == m.ID && !s.IsLearner && s.Leader != 0 &&
 				len(s.Errors) == 0
 		})

@@ -1,4 +1,4 @@
-package etcdctl
+package against
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
 // A learner answers only serializable reads of keys. It takes no login, and may be behind.
@@ -23,15 +24,15 @@ func refusedByLearner(err error) bool {
 
 // connectSides connects with both sides of a comparison. The caller closes each client that is not
 // nil. A learner gets a token from the other side: it reads each login in the log.
-func (a *app) connectSides(
-	ctx context.Context, cfg client.Config, against []string,
+func connectSides(
+	ctx context.Context, a *etcdctl.Session, cfg client.Config, against []string,
 ) (sides [2]side, err error) {
-	ctx, cancel := context.WithTimeout(ctx, a.flags.commandTimeout+2*cfg.DialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout()+2*cfg.DialTimeout)
 	defer cancel()
 	endpoints, learner := [2][]string{cfg.Endpoints, against}, -1
 	for i := range sides {
 		cfg.Endpoints, sides[i].name = endpoints[i], strings.Join(endpoints[i], ",")
-		if sides[i].Client, err = a.connect(cfg); refusedByLearner(err) && learner < 0 {
+		if sides[i].Client, err = a.ConnectExactly(cfg); refusedByLearner(err) && learner < 0 {
 			learner = i
 		} else if err != nil {
 			return sides, err
@@ -46,7 +47,7 @@ func (a *app) connectSides(
 	}
 	cfg.Endpoints, cfg.Username, cfg.Password, cfg.Token = endpoints[learner], "", "", login.Token
 	s := &sides[learner]
-	s.Client, err = a.connect(cfg)
+	s.Client, err = a.ConnectExactly(cfg)
 	return sides, err
 }
 

@@ -1,4 +1,6 @@
-package etcdctl
+// Package membercmd has the commands that change several members in a safe order: "member replace"
+// and "member shrink".
+package membercmd
 
 import (
 	"cmp"
@@ -7,22 +9,17 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
-
-// autoPromote asks the leader to promote the new learner once it has caught up. etcd servers ignore
-// this, and the learner stays a learner.
-func autoPromote(ctx context.Context) context.Context {
-	return metadata.AppendToOutgoingContext(ctx, "cairn-auto-promote", "true")
-}
 
 const (
 	replacePoll  = 300 * time.Millisecond
@@ -34,11 +31,11 @@ const (
 	settleWithin = 15 * time.Second
 )
 
-// memberReplace replaces a member by a new one. It adds the new member as a learner, waits until it
+// Replace replaces a member by a new one. It adds the new member as a learner, waits until it
 // has all data and votes, and then removes the old one. So the cluster never has fewer working
 // members than before. If the old member is down and all others work, the old member is removed
 // first, because a cluster with a missing member refuses new ones.
-func (a *app) memberReplace() *cobra.Command {
+func Replace(a *etcdctl.Session) *cobra.Command {
 	var urls string
 	var wait time.Duration
 	var etcd bool
@@ -47,33 +44,42 @@ func (a *app) memberReplace() *cobra.Command {
 		Short: "Replaces a member by a new one, which you start during the command",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return badArgs("member replace needs the ID of the old member and the name of the new one")
+				return etcdctl.BadArgs("member replace needs the ID of the old member and the name of the new one")
 			}
 			if urls == "" {
-				return badArgs("member peer urls not provided")
+				return etcdctl.BadArgs("member peer urls not provided")
 			}
-			out, cfg, err := a.setup(cmd, simple)
+			cfg, err := a.Configure(cmd, etcdctl.Simple)
 			if err != nil {
 				return err
 			}
-			r := replacement{app: a, cmd: cmd, cfg: cfg, out: out, name: args[1],
-				urls: urls}
+			r := replacement{app: a, cmd: cmd, cfg: cfg, name: args[1], urls: urls}
 			return r.run(args[0], wait, etcd)
 		},
 	}
 	cmd.Flags().StringVar(&urls, "peer-urls", "", "comma separated peer URLs for the new member.")
 	cmd.Flags().DurationVar(&wait, "wait", 0,
 		"how long to wait for the new member to start and catch up; 0 means no limit")
-	anyVersion(cmd, &etcd)
+	etcdctl.AddNewIsEtcdFlag(cmd, &etcd)
 	return cmd
 }
 
+// ReplaceVerified does the work of "member replace". If verify rejects the new voter, the old
+// member stays.
+func ReplaceVerified(
+	s *etcdctl.Session, cmd *cobra.Command, cfg *client.Config, old uint64, name, peerURLs string,
+	verify func(added uint64) error,
+) error {
+	r := replacement{app: s, cmd: cmd, cfg: cfg, old: old, name: name, urls: peerURLs,
+		verify: verify}
+	return r.run(strconv.FormatUint(r.old, 16), 0, false)
+}
+
 type replacement struct {
-	app  *app
+	app  *etcdctl.Session
 	cmd  *cobra.Command
 	cfg  *client.Config
 	c    *client.Client
-	out  *output
 	old  uint64
 	name string
 	urls string
@@ -83,14 +89,14 @@ type replacement struct {
 
 // run replaces the member. etcd tells that the new one runs etcd.
 func (r *replacement) run(old string, wait time.Duration, etcd bool) error {
-	c, err := r.app.connectToAny(*r.cfg)
+	c, err := r.app.Connect(*r.cfg)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	r.c = c
 	if !etcd {
-		if err := r.app.checkVersions(r.cmd, c); err != nil {
+		if err := r.app.CheckVersions(r.cmd, c); err != nil {
 			return err
 		}
 	}
@@ -98,16 +104,16 @@ func (r *replacement) run(old string, wait time.Duration, etcd bool) error {
 	if err != nil {
 		return err
 	}
-	if r.old, err = findByIDOrName(members, old); err != nil {
+	if r.old, err = etcdctl.MemberByIDOrName(members, old); err != nil {
 		return err
 	}
 	added, err := r.addOnceWell()
 	gone := false
 	// A new member at the URLs of the old one can be added only when the old one is gone.
 	inPlace := errors.Is(err, rpctypes.ErrPeerURLExist) &&
-		slices.Equal(slices.Sorted(slices.Values(find(members, r.old).PeerURLs)),
+		slices.Equal(slices.Sorted(slices.Values(etcdctl.FindMember(members, r.old).PeerURLs)),
 			slices.Sorted(strings.SplitSeq(r.urls, ",")))
-	if inPlace && r.app.answers(r.cmd.Context(), c, find(members, r.old)) {
+	if inPlace && answers(r.cmd.Context(), c, etcdctl.FindMember(members, r.old)) {
 		return fmt.Errorf("%w: stop member %x first, or use other --peer-urls", err, r.old)
 	}
 	if unwell(err) || inPlace {
@@ -127,8 +133,7 @@ func (r *replacement) run(old string, wait time.Duration, etcd bool) error {
 	if err != nil {
 		return err
 	}
-	if err := r.out.print(memberAddView((*pb.MemberAddResponse)(added), r.name, r.urls,
-		r.out.hex)); err != nil {
+	if err := r.app.PrintAdded(added, r.name, r.urls); err != nil {
 		return err
 	}
 	if err := r.await(added.Member.ID, wait); err != nil {
@@ -164,11 +169,11 @@ func (r *replacement) handOver(to uint64) error {
 	}
 	var rest []string
 	for _, ep := range r.cfg.Endpoints {
-		one, err := r.app.connectTo(r.cfg, ep)
+		one, err := r.app.ConnectTo(r.cfg, ep)
 		if err != nil {
 			return err
 		}
-		ctx, cancel := r.app.timed(r.cmd)
+		ctx, cancel := r.app.Timed(r.cmd)
 		st, err := one.Status(ctx, "")
 		switch {
 		case err != nil: // nobody there: of no use for the removal
@@ -242,7 +247,7 @@ func (r *replacement) addOnceWell() (*client.MemberAddResponse, error) {
 func (r *replacement) mayGoFirst(members []*pb.Member) error {
 	var silent []string
 	for _, m := range members {
-		switch up := r.app.answers(r.cmd.Context(), r.c, m); {
+		switch up := answers(r.cmd.Context(), r.c, m); {
 		case m.ID == r.old && up:
 			return fmt.Errorf(
 				"the cluster is not healthy, but member %x answers, so it is not removed before its replacement is ready: run `cairn doctor`", r.old)
@@ -262,7 +267,7 @@ func (r *replacement) mayGoFirst(members []*pb.Member) error {
 // change without an answer if it has not finished the previous one.
 func (r *replacement) change(send func(context.Context) error) (err error) {
 	for range changeTries {
-		ctx, cancel := r.app.timed(r.cmd)
+		ctx, cancel := r.app.Timed(r.cmd)
 		err = send(ctx)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, rpctypes.ErrTimeout) {
@@ -277,13 +282,13 @@ func (r *replacement) change(send func(context.Context) error) (err error) {
 func (r *replacement) add() (added *client.MemberAddResponse, err error) {
 	urls := strings.Split(r.urls, ",")
 	err = r.change(func(ctx context.Context) (err error) {
-		added, err = r.c.MemberAddAsLearner(autoPromote(ctx), urls)
+		added, err = r.c.MemberAddAsLearner(etcdctl.AutoPromote(ctx), urls)
 		return err
 	})
 	if !errors.Is(err, rpctypes.ErrPeerURLExist) {
 		return added, err
 	}
-	ctx, cancel := r.app.timed(r.cmd)
+	ctx, cancel := r.app.Timed(r.cmd)
 	defer cancel()
 	list, e := r.c.MemberList(ctx)
 	if e != nil {
@@ -305,7 +310,7 @@ func (r *replacement) remove() error {
 	})
 	if err != nil {
 		// The answer is lost if the member that sends it stops.
-		if members, e := r.members(); e != nil || find(members, r.old) != nil {
+		if members, e := r.members(); e != nil || etcdctl.FindMember(members, r.old) != nil {
 			return err
 		}
 	}
@@ -313,36 +318,7 @@ func (r *replacement) remove() error {
 	return nil
 }
 
-func (r *replacement) members() ([]*pb.Member, error) { return r.app.members(r.cmd, r.c) }
-
-func find(members []*pb.Member, id uint64) *pb.Member {
-	for _, m := range members {
-		if m.ID == id {
-			return m
-		}
-	}
-	return nil
-}
-
-// findByIDOrName returns the ID of the one member that a word names.
-func findByIDOrName(members []*pb.Member, word string) (uint64, error) {
-	if id, err := memberID([]string{word}); err == nil && find(members, id) != nil {
-		return id, nil
-	}
-	var ids []uint64
-	for _, m := range members {
-		if m.Name == word && word != "" {
-			ids = append(ids, m.ID)
-		}
-	}
-	switch len(ids) {
-	case 0:
-		return 0, rpctypes.ErrMemberNotFound
-	case 1:
-		return ids[0], nil
-	}
-	return 0, fmt.Errorf("the members %x have the name %q: give the ID", ids, word)
-}
+func (r *replacement) members() ([]*pb.Member, error) { return r.app.Members(r.cmd, r.c) }
 
 // await waits until the new member is a voter. A limit of 0 means none: a large database can
 // take hours. But the cluster has to answer meanwhile.
@@ -353,13 +329,13 @@ func (r *replacement) await(id uint64, limit time.Duration) error {
 	answered := time.Now()
 	for tries := 1; ; tries++ {
 		members, err := r.members()
-		if silence := r.app.longestSilence(); err != nil && time.Since(answered) >= silence {
+		if silence := r.app.LongestSilence(); err != nil && time.Since(answered) >= silence {
 			return fmt.Errorf("the cluster has not answered for %v: when it is back, promote %x "+
 				"with `member promote`, then remove %x: %w", silence, id, r.old, err)
 		}
 		if err == nil {
 			answered = time.Now()
-			switch m := find(members, id); {
+			switch m := etcdctl.FindMember(members, id); {
 			case m == nil:
 				return fmt.Errorf("member %x was removed meanwhile", id)
 			case !m.IsLearner:
@@ -368,7 +344,7 @@ func (r *replacement) await(id uint64, limit time.Duration) error {
 			case m.Name != "" && tries%promoteEvery == 0:
 				// An etcd that leads does not promote a learner by itself. It refuses as long as
 				// the learner has not caught up, and it may drop the call: see change.
-				once, cancel := context.WithTimeout(ctx, r.app.flags.commandTimeout)
+				once, cancel := context.WithTimeout(ctx, r.app.Timeout())
 				_, _ = r.c.MemberPromote(once, id)
 				cancel()
 			}
@@ -380,4 +356,12 @@ func (r *replacement) await(id uint64, limit time.Duration) error {
 		case <-time.After(replacePoll):
 		}
 	}
+}
+
+// answers reports whether a member answers at one of its client URLs.
+func answers(ctx context.Context, c *client.Client, m *pb.Member) bool {
+	return slices.ContainsFunc(etcdctl.StatusOf(ctx, c, m.ClientURLs),
+		func(s *client.StatusResponse) bool {
+			return s != nil
+		})
 }

@@ -1,4 +1,5 @@
-package etcdctl
+// Package against has "check --against", which compares the data of two clusters or members.
+package against
 
 import (
 	"bytes"
@@ -18,13 +19,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
 // mostDifferences is how many differences are printed. Further ones are only counted.
 const mostDifferences = 100
 
-// checkAgainst makes the command check compare two clusters if --against is set.
-func (a *app) checkAgainst(cmd *cobra.Command) {
+// AddTo makes the command check compare two clusters if --against is set.
+func AddTo(cmd *cobra.Command, a *etcdctl.Session) {
 	var (
 		against    []string
 		valuesOnly bool
@@ -47,11 +49,11 @@ If one side is a learner, the command compares only the keys.`
 		if len(against) == 0 {
 			return help(cmd, args)
 		}
-		_, cfg, err := a.setup(cmd, plain)
+		cfg, err := a.Configure(cmd, etcdctl.TextOnly)
 		if err != nil {
 			return err
 		}
-		sides, err := a.connectSides(cmd.Context(), *cfg, against)
+		sides, err := connectSides(cmd.Context(), a, *cfg, against)
 		for _, s := range sides {
 			if s.Client != nil {
 				defer s.Close()
@@ -61,12 +63,12 @@ If one side is a learner, the command compares only the keys.`
 			return err
 		}
 		c := &comparison{sides: sides, valuesOnly: valuesOnly, out: a.Stdout,
-			patience: a.flags.commandTimeout, sleep: a.Sleep}
+			patience: a.Timeout(), sleep: a.Sleep}
 		for _, s := range c.sides {
-			limitReads(s.Client, a.flags.commandTimeout)
+			limitReads(s.Client, a.Timeout())
 		}
 		err = c.run(cmd.Context())
-		return WithReason(c.sides[0].Client, WithReason(c.sides[1].Client, err))
+		return etcdctl.WithReason(c.sides[0].Client, etcdctl.WithReason(c.sides[1].Client, err))
 	}
 }
 
@@ -112,7 +114,7 @@ func (c *comparison) run(ctx context.Context) error {
 	}
 	if c.differences > 0 {
 		fmt.Fprintf(c.out, "%d differences, keys compared: %d\n", c.differences, c.keys)
-		return silently(exitFailure)
+		return etcdctl.ErrReported
 	}
 	fmt.Fprintf(c.out, "no differences, keys compared: %d\n", c.keys)
 	return nil

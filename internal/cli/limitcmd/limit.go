@@ -1,4 +1,5 @@
-package etcdctl
+// Package limitcmd has "limit", which sets the limits of users and prefixes.
+package limitcmd
 
 import (
 	"fmt"
@@ -8,11 +9,16 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/bytesize"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
-func (a *app) limitCommand() *cobra.Command {
-	return group("limit", "Limits of users and prefixes related commands", a.limitSet(),
-		a.limitRemove(), a.limitList())
+// Command returns "limit".
+func Command(a *command.App) *cobra.Command {
+	cmd := etcdctl.Group("limit", "Limits of users and prefixes related commands", limitSet(a),
+		limitRemove(a), limitList(a))
+	cmd.GroupID = etcdctl.GroupAuth
+	return cmd
 }
 
 // limitTarget has the flags that name the user or the prefix of a limit. The global flag --user is
@@ -32,10 +38,10 @@ func (f *limitTarget) get(cmd *cobra.Command) (client.LimitTarget, error) {
 	user, prefix := cmd.Flags().Changed("for-user"), cmd.Flags().Changed("prefix")
 	switch {
 	case user == prefix:
-		return client.LimitTarget{}, badArgs("limit %s needs either --for-user or --prefix",
+		return client.LimitTarget{}, etcdctl.BadArgs("limit %s needs either --for-user or --prefix",
 			cmd.Name())
 	case user && f.user == "":
-		return client.LimitTarget{}, badArgs("the name of the user is empty")
+		return client.LimitTarget{}, etcdctl.BadArgs("the name of the user is empty")
 	case user:
 		return client.LimitTarget{Kind: client.LimitUser, Name: []byte(f.user)}, nil
 	default:
@@ -43,7 +49,7 @@ func (f *limitTarget) get(cmd *cobra.Command) (client.LimitTarget, error) {
 	}
 }
 
-func (a *app) limitSet() *cobra.Command {
+func limitSet(a *command.App) *cobra.Command {
 	var target limitTarget
 	var l client.Limit
 	cmd := &cobra.Command{
@@ -51,14 +57,14 @@ func (a *app) limitSet() *cobra.Command {
 		Short: "Sets the limits of a user or a prefix, and replaces the existing ones",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return badArgs("limit set takes no arguments")
+				return etcdctl.BadArgs("limit set takes no arguments")
 			}
 			var err error
 			if l.LimitTarget, err = target.get(cmd); err != nil {
 				return err
 			}
-			return a.changeLimit(cmd, l, "set", func(c *client.Client) error {
-				ctx, cancel := a.timed(cmd)
+			return changeLimit(a, cmd, l, "set", func(c *client.Client) error {
+				ctx, cancel := a.Timed(cmd)
 				defer cancel()
 				return c.LimitSet(ctx, l)
 			})
@@ -87,22 +93,22 @@ func (a *app) limitSet() *cobra.Command {
 	return cmd
 }
 
-func (a *app) limitRemove() *cobra.Command {
+func limitRemove(a *command.App) *cobra.Command {
 	var target limitTarget
 	cmd := &cobra.Command{
 		Use:   "remove [options]",
 		Short: "Removes the limit of a user or a prefix",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return badArgs("limit remove takes no arguments")
+				return etcdctl.BadArgs("limit remove takes no arguments")
 			}
 			t, err := target.get(cmd)
 			if err != nil {
 				return err
 			}
-			return a.changeLimit(cmd, client.Limit{LimitTarget: t}, "removed",
+			return changeLimit(a, cmd, client.Limit{LimitTarget: t}, "removed",
 				func(c *client.Client) error {
-					ctx, cancel := a.timed(cmd)
+					ctx, cancel := a.Timed(cmd)
 					defer cancel()
 					return c.LimitRemove(ctx, t)
 				})
@@ -113,10 +119,10 @@ func (a *app) limitRemove() *cobra.Command {
 }
 
 // changeLimit changes a limit and prints it.
-func (a *app) changeLimit(
-	cmd *cobra.Command, l client.Limit, done string, change func(*client.Client) error,
+func changeLimit(
+	a *command.App, cmd *cobra.Command, l client.Limit, done string, change func(*client.Client) error,
 ) error {
-	out, c, err := a.session(cmd, kvFormats)
+	c, err := a.Open(cmd, etcdctl.AllButTable)
 	if err != nil {
 		return err
 	}
@@ -128,40 +134,40 @@ func (a *app) changeLimit(
 	if err != nil {
 		return err
 	}
-	return out.print(view{
-		simple: func(t *text) { t.line("Limit of %s %q %s", l.Kind, l.Name, done) },
-		fields: func(t *text) { t.limit(&l) },
-		json:   l,
-		proto:  message,
+	return a.PrintResult(etcdctl.Result{
+		Simple: func(t *etcdctl.Text) { t.Line("Limit of %s %q %s", l.Kind, l.Name, done) },
+		Fields: func(t *etcdctl.Text) { limitFields(t, &l) },
+		JSON:   l,
+		Proto:  message,
 	})
 }
 
-// limit prints one limit in the format "fields".
-func (t *text) limit(l *client.Limit) {
-	t.field("Kind", l.Kind)
-	t.quoted("Name", string(l.Name))
-	t.field("WritesPerSecond", l.WritesPerSecond)
-	t.field("WriteBurst", l.WriteBurst)
-	t.field("ReadsPerSecond", l.ReadsPerSecond)
-	t.field("ReadBurst", l.ReadBurst)
-	t.field("MaxKeys", l.MaxKeys)
-	t.field("MaxBytes", l.MaxBytes)
+// limitFields prints one limit in the format "fields".
+func limitFields(t *etcdctl.Text, l *client.Limit) {
+	t.Field("Kind", l.Kind)
+	t.Quoted("Name", string(l.Name))
+	t.Field("WritesPerSecond", l.WritesPerSecond)
+	t.Field("WriteBurst", l.WriteBurst)
+	t.Field("ReadsPerSecond", l.ReadsPerSecond)
+	t.Field("ReadBurst", l.ReadBurst)
+	t.Field("MaxKeys", l.MaxKeys)
+	t.Field("MaxBytes", l.MaxBytes)
 }
 
-func (a *app) limitList() *cobra.Command {
+func limitList(a *command.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "Lists all limits, and the number and size of the keys below limited prefixes",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return badArgs("limit list takes no arguments")
+				return etcdctl.BadArgs("limit list takes no arguments")
 			}
-			out, c, err := a.session(cmd, kvFormats|table)
+			c, err := a.Open(cmd, etcdctl.AllFormats)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			ctx, cancel := a.timed(cmd)
+			ctx, cancel := a.Timed(cmd)
 			defer cancel()
 			resp, err := c.LimitList(ctx)
 			if err != nil {
@@ -172,22 +178,22 @@ func (a *app) limitList() *cobra.Command {
 				return err
 			}
 			rows := limitRows(resp.Limits)
-			return out.print(view{
-				simple: func(t *text) { t.columns(rows) },
-				fields: func(t *text) {
+			return a.PrintResult(etcdctl.Result{
+				Simple: func(t *etcdctl.Text) { t.Columns(rows) },
+				Fields: func(t *etcdctl.Text) {
 					for i := range resp.Limits {
 						l := &resp.Limits[i]
-						t.limit(&l.Limit)
-						t.field("Keys", l.Keys)
-						t.field("Bytes", l.Bytes)
+						limitFields(t, &l.Limit)
+						t.Field("Keys", l.Keys)
+						t.Field("Bytes", l.Bytes)
 					}
 				},
-				json: resp,
-				table: func() ([]string, [][]string) {
+				JSON: resp,
+				Table: func() ([]string, [][]string) {
 					return []string{"kind", "name", "writes/s", "write burst", "reads/s",
 						"read burst", "keys", "max keys", "bytes", "max bytes"}, rows
 				},
-				proto: message,
+				Proto: message,
 			})
 		},
 	}
