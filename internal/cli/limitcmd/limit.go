@@ -120,7 +120,8 @@ func limitRemove(a *command.App) *cobra.Command {
 
 // changeLimit changes a limit and prints it.
 func changeLimit(
-	a *command.App, cmd *cobra.Command, l client.Limit, done string, change func(*client.Client) error,
+	a *command.App, cmd *cobra.Command, l client.Limit, done string,
+	change func(*client.Client) error,
 ) error {
 	c, err := a.Open(cmd, etcdctl.AllButTable)
 	if err != nil {

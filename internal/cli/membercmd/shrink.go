@@ -135,7 +135,8 @@ func (r *replacement) useOnly(ctx context.Context, members []*pb.Member) error {
 	var endpoints []string
 	for _, m := range members {
 		urls := m.ClientURLs
-		i := slices.IndexFunc(etcdctl.StatusOf(ctx, r.c, urls), func(s *client.StatusResponse) bool {
+		statuses := etcdctl.StatusOf(ctx, r.c, urls)
+		i := slices.IndexFunc(statuses, func(s *client.StatusResponse) bool {
 			return s != nil && s.Header.GetMemberId() == m.ID && !s.IsLearner && s.Leader != 0 &&
 				len(s.Errors) == 0
 		})

@@ -171,7 +171,8 @@ func (m *migration) print(visits []survey.Visit) {
 			fmt.Fprintf(w, "?\t%s\tno answer\t\n", v.Endpoint)
 			continue
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s %s\t%s\n", r.Name, v.Endpoint, r.Server, r.Version, visitor.RoleOf(r))
+		fmt.Fprintf(w, "%s\t%s\t%s %s\t%s\n", r.Name, v.Endpoint, r.Server, r.Version,
+			visitor.RoleOf(r))
 	}
 	w.Flush()
 	m.say("")

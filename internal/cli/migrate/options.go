@@ -57,7 +57,8 @@ func (m *migration) flagsOf(endpoint string) givenFlags {
 	base, dial := visitor.Route(m.cfg, endpoint)
 	t := &http.Transport{TLSClientConfig: m.cfg.TLS, DialContext: dial, DisableKeepAlives: true}
 	var vars struct{ Cmdline []string }
-	_ = visitor.GetJSON(ctx, t, base, "/debug/vars", &vars) // without flags, autoTLS asks for a check
+	// Without flags, autoTLS asks for a check.
+	_ = visitor.GetJSON(ctx, t, base, "/debug/vars", &vars)
 	return parseGivenFlags(vars.Cmdline)
 }
 
