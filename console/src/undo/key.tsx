@@ -8,8 +8,8 @@ import { Form, Submit, tellNotChanged, useForm } from "../parts/form.tsx";
 import { Command, Load } from "../parts/small.tsx";
 import { t } from "../texts/texts.ts";
 import { Compare } from "../value/compare.tsx";
-import { formOf } from "../value/editable.ts";
-import { detect } from "../value/formats.ts";
+import { compact, detect, type Format, isJSON, tidy } from "../value/formats.ts";
+import { splitLines } from "../value/lineends.ts";
 import { CompareObjects } from "../value/object.tsx";
 import { applyToKey, type Outcome, previewOfKey, type Reason, type Step } from "./planner.ts";
 
@@ -101,6 +101,10 @@ export const NeedsPause = ({ command }: { command?: string }) =>
     </div>
   ) : null;
 
+/** readable indents JSON that has no white space, and hides the line ends of Windows. */
+const readable = (text: string, format: Format) =>
+  format === "json" && isJSON(text) && compact(text) === text ? tidy(text) : splitLines(text).text;
+
 /** BothValues shows the present value beside the old one. It needs a step of previewOfKey. */
 export function BothValues({ step }: { step: Step | undefined }) {
   if (!step) return <p class="text">{t.nothingDiffers}</p>;
@@ -108,7 +112,7 @@ export function BothValues({ step }: { step: Step | undefined }) {
   const [left, right] = [toText(now), toText(old)];
   const format = detect(old || now, fromBase64(step.key));
   // Another form could hide the only difference, such as that of the line ends.
-  const tidied = [left ?? "", right ?? ""].map((text) => formOf(text, format).shown(text));
+  const tidied = [left ?? "", right ?? ""].map((text) => readable(text, format));
   return (
     <>
       <div class="columns quiet">
