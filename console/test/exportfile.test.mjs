@@ -4,35 +4,52 @@ import { test } from "node:test";
 import { load } from "./load.mjs";
 
 const { exportLines, readExport } = await load("pages/exportfile.ts");
+const read = (...parts) => readExport(new Blob(parts));
 const pairs = [
   { key: "YQ==", value: "AP8=" },
   { key: "Yg==", value: "" },
 ];
 const [a, b] = pairs.map((p) => JSON.stringify(p));
+const dump = (n) => readFileSync(new URL(`../../internal/cli/dump/testdata/dump${n}.jsonl`, import.meta.url), "utf8");
 
-test("an export is read as editors save it", () => {
+test("an export is read as editors save it", async () => {
   const windows = `\ufeff${a}\r\n${b}\r\n\r\n`;
   const utf16 = () => Buffer.from(windows, "utf16le");
   for (const file of [`${a}\n${b}`, `${a}\n \n${b}\n${a}\n`, windows, utf16(), utf16().swap16()]) {
-    assert.deepEqual(readExport(Buffer.from(file)), pairs);
+    assert.deepEqual((await read(file)).pairs, pairs);
   }
+  assert.deepEqual((await read(...`${a}\n${b}`)).pairs, pairs, "a line comes in several parts");
 });
 
-test("a wrong line is named", () => {
-  for (const line of ["null", "{", '{"key":""}', '{"key":"a b"}', '{"key":"YQ==","value":1}', '{"error":"x"}']) {
-    assert.throws(() => readExport(Buffer.from(`${a}\r\n${line}`)), /Line 2 /);
+test("a wrong line is named", async () => {
+  const ofConsul = '{"key":"shop","flags":0,"value":"YQ=="}';
+  const lines = ["null", "{", '{"key":""}', '{"key":"a b"}', '{"key":"YQ==","value":1}', '{"error":"x"}', ofConsul];
+  for (const line of lines) await assert.rejects(read(`${a}\r\n${line}`), /Line 2 /);
+  await assert.rejects(read('{"key":"YQ==","value":"","dump_begin":3,"new":1}\n'), /newer/);
+});
+
+test("a dump is read without its leased keys", async () => {
+  const [old, present] = [await read(dump(1)), await read(dump(2))];
+  assert.deepEqual(present, { pairs: old.pairs.toSpliced(3, 1), leased: 1, untold: undefined, isPartial: false });
+});
+
+test("a dump that lacks its end is refused within a line, and marked otherwise", async () => {
+  const [first] = dump(2).split("\n");
+  await assert.rejects(read(first), /cut short/);
+  assert.equal((await read(first, "\n")).isPartial, true);
+  assert.equal((await read(dump(2), dump(2))).isPartial, false);
+});
+
+test("the encoding is never guessed", async () => {
+  const plain = { key: "/app/tls", value: "true" };
+  for (const pair of [plain, { key: "YQ==", value: "Yg==" }]) {
+    assert.deepEqual((await read(JSON.stringify(pair))).untold, pair);
   }
-  assert.throws(() => readExport(Buffer.from("\n")), /not an export/);
+  assert.deepEqual((await read(dump(2), JSON.stringify(plain))).untold, plain);
+  await assert.rejects(read(dump(2).replace("\n", `\n${JSON.stringify(plain)}\n`)), /Line 2 .*plain text/);
 });
 
-test("dumps are read, but not a cut one or plain text", () => {
-  const dump = (n) => readFileSync(new URL(`../../internal/cli/dump/testdata/dump${n}.jsonl`, import.meta.url));
-  assert.deepEqual(readExport(dump(2)), readExport(dump(1)).toSpliced(3, 1), "without the lock");
-  assert.throws(() => readExport(dump(2).subarray(0, dump(2).indexOf("\n"))), /last line/);
-  assert.throws(() => readExport(Buffer.from('{"key":"/app/tls","value":"true"}')), /plain text/);
-});
-
-test("an export marks its ends, its encoding and its leases", () => {
+test("an export marks its ends, its encoding and its leases", async () => {
   const lines = exportLines([
     { key: "YQ==", lease: "7" },
     { key: "Yg==", value: "true" },
@@ -41,5 +58,6 @@ test("an export marks its ends, its encoding and its leases", () => {
     '{"key":"YQ==","value":"","lease":"7","base64":true,"dump_begin":2}\n',
     '{"key":"Yg==","value":"true","base64":true,"dump_end":true}\n',
   ]);
-  assert.deepEqual(readExport(Buffer.from(lines.join(""))), [{ key: "Yg==", value: "true" }]);
+  const want = { pairs: [{ key: "Yg==", value: "true" }], leased: 1, untold: undefined, isPartial: false };
+  assert.deepEqual(await read(...lines), want);
 });

@@ -7,7 +7,7 @@ import { count, size } from "../format.ts";
 import { runJob, showCounts } from "../jobs/job.tsx";
 import { type Change, changeAll, importAll } from "../jobs/subtree.ts";
 import { useLoad } from "../load.ts";
-import { ask, tell, tellError } from "../parts/dialog.tsx";
+import { tell, tellError } from "../parts/dialog.tsx";
 import { Field, FormDialog, useForm } from "../parts/form.tsx";
 import { type Action, Load } from "../parts/small.tsx";
 import { change, go, route } from "../route.ts";
@@ -15,6 +15,7 @@ import { t } from "../texts/texts.ts";
 import type { KeyValue, KeysPage, WatchersPage } from "../types.ts";
 import { download } from "../value/view.tsx";
 import { exportLines, readExport } from "./exportfile.ts";
+import { mayImport } from "./importquestion.tsx";
 import { valuesOf } from "./values.ts";
 
 type Kind = Change["kind"];
@@ -61,10 +62,15 @@ function importKeys(): void {
 }
 
 async function importFile(file: File): Promise<void> {
-  const kvs = readExport(new Uint8Array(await file.arrayBuffer()));
-  if (!(await ask(t.importQ(count(kvs.length)), t.importText, t.importKeys))) return;
+  const found = await readExport(file);
+  if (!(await mayImport(found))) return;
+  const { pairs, leased } = found;
   const title = t.jobTitle(t.importKeys, file.name);
-  showCounts(title, "import", await runJob(title, kvs.length, (tally) => importAll(kvs, tally)));
+  const tally = await runJob(title, pairs.length + leased, (tally) => {
+    tally.leave("had-lease", leased);
+    return importAll(pairs, tally);
+  });
+  showCounts(title, "import", tally);
 }
 
 /** SubtreeJob shows what will happen, and starts it. */
