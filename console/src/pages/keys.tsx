@@ -81,7 +81,7 @@ function Separator({ value }: { value: Bytes }) {
   const [emptied, setEmptied] = useState(false);
   const set = (sep: Bytes) => {
     setEmptied(sep === "");
-    change({ sep: sep === "/" ? undefined : sep });
+    change({ sep: sep === "/" ? undefined : sep }, true);
   };
   return (
     <label class="beside">

@@ -148,7 +148,9 @@ function LimitForm({ wanted, rules, onClose, onSaved }: LimitFormProps) {
     const target = targetOf(now);
     if (!fixed && now.kind === "prefix" && !target.name) throw new Error(t.prefixOrAllKeys);
     const { limits = [] } = await listRules();
-    await call("cairn/v1/limits/set", changedRule(target, ruleOf(limits, target), now));
+    const rule = changedRule(target, ruleOf(limits, target), now);
+    if (!figuresOf(target).some((f) => rule[f])) throw new Error(t.noFigure);
+    await call("cairn/v1/limits/set", rule);
     tell(t.done);
     onSaved();
     onClose();

@@ -30,7 +30,7 @@ type Send<V> = (values: V, unanswered: V[]) => unknown;
 /** whyNotChanged explains the error of a request that changes something. */
 export function whyNotChanged(error: unknown): string {
   if (!(error instanceof CallError)) return (error as Error).message;
-  if (error.unanswered) return t.answerLost(error.message);
+  if (error.unanswered) return t.answerLost(error.fromMember ? error.message : "");
   return error.denied ? t.denied : error.message;
 }
 
@@ -86,7 +86,7 @@ interface FormProps<V extends Texts> {
 }
 
 // On a phone, a form is longer than the window.
-const scrollTo = (element: HTMLElement | null) => void element?.scrollIntoView({ block: "nearest" });
+export const scrollTo = (element: HTMLElement | null) => void element?.scrollIntoView({ block: "nearest" });
 
 export function Form<V extends Texts>({ of, footer, children }: FormProps<V>) {
   const submit = (e: SubmitEvent) => {

@@ -6,7 +6,7 @@ import { type Bytes, fromText, show, toText } from "../bytes.ts";
 import { count } from "../format.ts";
 import { type Key, putKey } from "../kv.ts";
 import { Dialog, tell } from "../parts/dialog.tsx";
-import { Form, Submit, useForm, useUnsaved } from "../parts/form.tsx";
+import { Form, Submit, scrollTo, useForm, useUnsaved } from "../parts/form.tsx";
 import { t } from "../texts/texts.ts";
 import { undoAction } from "../undo/key.tsx";
 import { ValueField } from "./field.tsx";
@@ -129,7 +129,7 @@ export function Edit({ of, chosen, onClose, onSaved }: EditProps) {
       <Form of={form} footer={footer}>
         <ValueField of={form} before={before.text} formatOf={formatOf} colours={colours} autofocus />
         {faster && (
-          <div class="warning bar" role="alert">
+          <div class="warning bar" role="alert" ref={scrollTo}>
             {faster.modified > 0 ? t.somebodyChanged(count(faster.modified)) : t.keyIsGone}{" "}
             {faster.modified === 0 && seen.lease !== "0" && t.againWithoutLease}
             {toText(faster.value) !== undefined && (

@@ -194,7 +194,7 @@ export const filters = {
   "access-key": { at: "access?user=onlooker", text: "forms/a b", shows: "role onlooker has read on forms/a b" },
   "audit-user": { at: "audit", text: "nobody at all", shows: /^Nothing found/ },
   "key-prefix": { at: "keys", text: "forms/no such", shows: "No key begins with forms/no such" },
-  separator: { at: "keys?p=filters/", text: "::", shows: /^a::$/ },
+  separator: { at: "keys?p=filters/", text: "::", shows: /^filters\/a::$/ },
   prefix: { at: "undo?p=nothing/", text: "filters/gone/", shows: "2 keys to bring back." },
   "undo-filter": { at: "undo?p=filters/gone/", text: "gone/two", shows: "The filter leaves out 1 key." },
 };

@@ -12,7 +12,11 @@ after(() => Promise.all([cleanUp(), browser.close()]));
 test("each form stands on parts/form.tsx, and has a row", () => {
   const folder = new URL("../../../console/src/", import.meta.url);
   const files = readdirSync(folder, { recursive: true }).filter((f) => /\.tsx?$/.test(f) && f !== "parts/form.tsx");
-  const source = files.map((f) => readFileSync(new URL(f, folder), "utf8")).join("\n");
+  const read = (f) => readFileSync(new URL(f, folder), "utf8");
+  // The search changes nothing, and console.test.mjs types into it. The other inputs take no text.
+  const rawField = /<(form|textarea)\b|<input\s+(?!\s|type="(checkbox|datetime-local)")/;
+  assert.deepEqual(files.filter((f) => rawField.test(read(f))), ["search.tsx"]);
+  const source = files.map(read).join("\n");
   const names = (use) => [...new Set([...source.matchAll(use)].map((m) => m[1]))].sort();
   assert.deepEqual(names(/\buseForm(?:<.*?>)?\(\s*"?([^",]*)/g), Object.keys(forms).sort());
   assert.deepEqual(names(/<Filter\s+(?:name="([^"]*)")?/g), Object.keys(filters).sort());

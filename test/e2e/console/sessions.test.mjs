@@ -84,7 +84,7 @@ async function isSignedOut(page) {
   assert.equal(await page.evaluate(() => sessionStorage.getItem("cairn-token")), null);
 }
 
-const pages = ["overview", "keys", "keys?view=list", "undo", "prefixes", "live/watchers", "live/leases",
+const pages = ["overview", "keys", "keys?view=list", "keys?v=2", "undo", "prefixes", "live/watchers", "live/leases",
   "live/events", "services", "locks", "access", "limits", "audit"];
 
 const endings = {
@@ -106,6 +106,8 @@ for (const [ending, end] of Object.entries(endings)) {
     await page.getByRole("button", { name: "Editing: off" }).waitFor();
     await page.goBack();
     await until(() => page.url().endsWith("#/keys"), "the earlier address loses its prefix");
+    const entries = await page.locator(".rail > :is(a, span)").count();
+    assert.equal(new Set(pages.map((hash) => hash.split(/[/?]/)[0])).size, entries, "each page is searched");
     for (const hash of pages) {
       await visit(page, hash);
       await page.locator(`main.${hash.split(/[/?]/)[0]}`).waitFor();

@@ -127,6 +127,19 @@ test("the editor keeps its text through a change of format, a deletion, Esc and 
   assert.ok(!(await asks()));
 });
 
+test("on a phone, the editor shows its button, and the reason why it has not saved", async () => {
+  const page = await edit("typed/a long name.yaml", "a: 1\n", "a: 2\n", { viewport: { width: 375, height: 667 } });
+  const isInDialog = async (locator) => {
+    const [part, dialog] = [await locator.boundingBox(), await page.getByRole("dialog").boundingBox()];
+    return part.y + part.height <= dialog.y + dialog.height;
+  };
+  await page.getByText("Valid YAML").waitFor();
+  assert.ok(await isInDialog(page.locator("dialog [type=submit]")));
+  await put("typed/a long name.yaml", "a: 3\n");
+  await save(page);
+  assert.ok(await isInDialog(page.getByRole("alert").filter({ hasText: "Not saved." })));
+});
+
 test("a save after a lost answer and more typing blames nobody", async () => {
   const page = await edit("typed/lost", "one", "two");
   await page.route("**/v3/kv/txn", (route) => route.fetch().then(() => route.abort()), { times: 1 });
@@ -192,6 +205,10 @@ test("a new limit shows the one that exists, and keeps its other figures", async
 test("a limit on all keys needs that choice", async (t) => {
   const page = await atWork("limits");
   await press(page, "Set a limit");
+  await page.getByLabel("Name").fill("some/");
+  await save(page);
+  await page.getByText("Type at least one figure.").waitFor();
+  await page.getByLabel("Name").fill("");
   await page.getByLabel("Keys, for a prefix").fill("900000000");
   await save(page); // the browser wants a name
   await page.getByLabel("Name").fill("*");
@@ -246,25 +263,55 @@ async function leadWith(name) {
   if (old !== name) await call("v3/maintenance/transfer-leadership", { targetID: ID }, members[old[1] - 1]);
 }
 
-test("a save while the leader fails is written once, and the page says what it knows", async (t) => {
+/** whileLeaderFails stops the leader, so that the next change gets into an election. */
+async function whileLeaderFails(change) {
   await leadWith("m2");
-  const page = await edit("typed/election", "before", "after");
+  await until(async () => (await leader()) === "m2", "m2 leads");
   process.kill(pids[1], "SIGSTOP");
-  t.after(async () => {
+  try {
+    await change();
+    assert.notEqual(await leader(), "m2");
+  } finally {
     process.kill(pids[1], "SIGCONT");
     await until(() => call("v3/kv/range", { key: base64("any") }, members[1]).catch(() => {}), "m2 is back");
-  });
-  await save(page);
+  }
+}
+
+const hasLeader = () => until(() => get("any").then(() => true, () => false), "there is a new leader");
+
+test("a save and its undo while the leader fails are written once, and the page says what it knows", async () => {
+  const key = "typed/election";
+  const page = await edit(key, "before", "after");
+  const has = async (...want) => {
+    const { value, version } = await get(key);
+    assert.deepEqual([String(value), version], want);
+  };
   const saved = page.getByText("Saved as revision");
+  const restored = page.getByText("The key is as before");
   const unknown = page.getByText("The change may have been made");
-  await saved.or(unknown).waitFor();
-  if (await unknown.isVisible()) {
+
+  await whileLeaderFails(async () => {
+    await save(page);
+    await saved.or(unknown).waitFor();
+    if (await saved.isVisible()) return;
     assert.equal(await editor(page).textContent(), "after");
-    await until(() => get("any").then(() => true, () => false), "there is a new leader");
+    await hasLeader();
     await save(page);
     await saved.waitFor();
-  }
-  assert.notEqual(await leader(), "m2");
-  const { value, version } = await get("typed/election");
-  assert.deepEqual([String(value), version], ["after", "2"]);
+  });
+  await has("after", "2");
+
+  await page.getByRole("link", { name: "History" }).click();
+  await press(page, "Restore");
+  await page.locator("dialog [type=submit]:enabled").waitFor();
+  await whileLeaderFails(async () => {
+    await save(page);
+    await restored.or(unknown).waitFor();
+    if (await restored.isVisible()) return;
+    await hasLeader();
+    if ((await stored(key)) === "before") return;
+    await save(page);
+    await restored.waitFor();
+  });
+  await has("before", "3");
 });
