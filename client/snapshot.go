@@ -6,6 +6,7 @@ import (
 	"io"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
 )
 
 // SnapshotResponse is a database file on its way from the server. Read Snapshot
@@ -53,7 +54,8 @@ func (m *maintenance) openSnapshot(
 ) (pb.Maintenance_SnapshotClient, *pb.SnapshotResponse, error) {
 	for attempt := 0; ; attempt++ {
 		_, round := m.c.tokenRound()
-		stream, err := m.remote.Snapshot(ctx, &pb.SnapshotRequest{})
+		stream, err := m.remote.Snapshot(ctx, &pb.SnapshotRequest{},
+			grpc.ForceCodecV2(new(snapshotCodec)))
 		if err == nil {
 			var first *pb.SnapshotResponse
 			if first, err = stream.Recv(); err == nil {
