@@ -48,13 +48,17 @@ func BenchmarkMillionKeys(b *testing.B) {
 			measure(v.KV, time.Now())
 		}
 	})
-	b.Run("search", func(b *testing.B) {
-		q := &inspectpb.SearchRequest{Text: "not there", Values: true}
-		find, err := matcher(b.Context(), q)
-		require.NoError(b, err)
-		for b.Loop() {
-			x := &search{t.keyspace, q, find, func(*inspectpb.SearchBatch) error { return nil }}
-			require.NoError(b, x.run(b.Context()))
-		}
-	})
+	for name, q := range map[string]*inspectpb.SearchRequest{
+		"search":                    {Text: "not there", Values: true},
+		"search with an expression": {Text: "not.*there", Regexp: true, Values: true},
+	} {
+		b.Run(name, func(b *testing.B) {
+			find, err := matcher(b.Context(), q)
+			require.NoError(b, err)
+			drop := func(*inspectpb.SearchBatch) error { return nil }
+			for b.Loop() {
+				require.NoError(b, (&search{t.keyspace, q, find, drop}).run(b.Context()))
+			}
+		})
+	}
 }
