@@ -118,7 +118,15 @@ func TestABackupHasWhatItsServerHas(t *testing.T) {
 		}
 		saved := history("--backup backup.db")
 		require.Greater(t, len(saved), 100)
-		require.Equal(t, history(""), saved)
+		live := history("")
+		require.Len(t, live, len(saved))
+		for i, revision := range saved {
+			// Only a member knows how a key with a lease has ended.
+			if revision["ending"] == "unknown" && live[i]["ending"] == "deleted" {
+				revision["ending"] = "deleted"
+			}
+		}
+		require.Equal(t, live, saved)
 	})
 }
 
