@@ -70,6 +70,7 @@ func scenes(p *Plan) []*scene {
 		pagedListsScene(p),
 		archiveScene(p),
 		undoScene(p),
+		historyScene(p),
 		applyScene(p),
 		renderScene(p),
 		queueScene(p),

@@ -50,6 +50,7 @@ func TestEveryRow(t *testing.T) {
 		works = append(works, row.Work)
 		etcds := 1
 		if strings.HasPrefix(row.Work, "archive: ") || strings.HasPrefix(row.Work, "autopilot: ") ||
+			strings.HasPrefix(row.Work, "history: ") ||
 			strings.HasPrefix(row.Work, "undo: ") || strings.HasPrefix(row.Work, "render: ") ||
 			strings.HasPrefix(row.Work, "apply: ") || strings.HasPrefix(row.Work, "queue: ") {
 			etcds = 0

@@ -52,6 +52,7 @@ const (
 
 	Passes     Metric = "bytes read, times the database"
 	OfRestored Metric = "time, times that after a restore"
+	OfTenth    Metric = "time, times that with a tenth"
 
 	OfFewWorkers Metric = "times that with 10 workers"
 
@@ -75,7 +76,7 @@ var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Window, RenewalP9
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
 	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, ColdBytes, ReadBytes,
-	OfChecksum, OfLoad, Passes, OfRestored, OfFewWorkers}
+	OfChecksum, OfLoad, OfTenth, Passes, OfRestored, OfFewWorkers}
 
 func (m Metric) unit() string {
 	switch m {
@@ -86,7 +87,7 @@ func (m Metric) unit() string {
 	case Failed, Lost, Elections, Calls:
 		return "calls"
 	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored,
-		OfLoad, OfFewWorkers:
+		OfTenth, OfLoad, OfFewWorkers:
 		return "ratio"
 	case Memory, Private, Growth, Size, ColdBytes, ReadBytes:
 		return "bytes"
