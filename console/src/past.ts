@@ -78,8 +78,15 @@ export async function withCompacted(key: Bytes, page: HistoryPage, limit: number
       authors.push(...((await inspect<HistoryPage>("history", { key: toBase64(key), of }, signal)).versions ?? []));
     }
     older = older.map((v) => {
-      const { time = v.time, user, address, reason } = authors.find((a) => a.revision === v.revision) ?? v;
-      return { ...v, time, user, address, reason };
+      const {
+        time = v.time,
+        user,
+        address,
+        reason,
+        ending,
+        other_user,
+      } = authors.find((a) => a.revision === v.revision) ?? v;
+      return { ...v, time, user, address, reason, ending, other_user };
     });
   }
   return { versions: [...newer, ...older], more, compacted: String(missing) };

@@ -163,6 +163,8 @@ export interface Version {
   value?: string;
   lease?: Int64;
   version?: Int64;
+  ending?: "UNKNOWN" | "DELETED" | "REVOKED" | "EXPIRED" | "LEASE_ENDED";
+  other_user?: boolean;
 }
 
 export interface HistoryPage {

@@ -15,13 +15,14 @@ import type { Version } from "../types.ts";
 import { Restore } from "../undo/key.tsx";
 import { Compare } from "./compare.tsx";
 import { difference } from "./difference.ts";
+import { endingOf } from "./ending.ts";
 import { detect, isKubernetes } from "./formats.ts";
 import { CompareObjects, Decoded, Diff } from "./object.tsx";
 import { newestRevision, versionsIn, versionsOf } from "./versions.ts";
 
 /** describe tells the step from the older version in a few words. */
 function describe(now: Version, before: Version | undefined) {
-  if (now.deleted) return t.wasDeleted;
+  if (now.deleted) return t.endings[endingOf(now, before)];
   if (num(now.version) === 1) return t.wasCreated;
   if (!before) return "";
   const [a, b] = [fromBase64(before.value), fromBase64(now.value)];
@@ -67,7 +68,7 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
         const page = whole.data ?? stored;
         const versions = inOrder(page.versions ?? []);
         const pair = versions.filter((v) => marked.includes(v.revision)); // the newest first
-        const who = versions.some((v) => v.user || v.address);
+        const who = versions.some((v) => v.user || v.address || v.other_user);
         return (
           <>
             {versions.length === 0 && whole.data && <Empty>{t.noHistory}</Empty>}
@@ -103,7 +104,7 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
                         </td>
                         {who && (
                           <td>
-                            {v.user || "–"} <span class="quiet">{v.address}</span>
+                            {v.user || (v.other_user ? t.anotherUser : "–")} <span class="quiet">{v.address}</span>
                           </td>
                         )}
                         <td class="n">{v.deleted ? "–" : size(num(v.size))}</td>

@@ -174,6 +174,20 @@ test("a key comes back with its lease, or not at all", async () => {
   await picture(page, "undo-restore");
 });
 
+test("the history says how a key has ended, and by whom", async () => {
+  const revoked = await newLease();
+  await put("ended/k", "a", revoked);
+  await call("v3/lease/revoke", { ID: revoked });
+  await put("ended/k", "b", await newLease());
+  await remove("ended");
+  await put("ended/k", "c", (await call("v3/lease/grant", { TTL: 1 })).ID);
+  const page = await open("keys?p=ended/&k=ended/k&tab=history");
+  await row(page, "its lease was revoked").getByText("root").waitFor();
+  await row(page, "deleted").getByText("root").waitFor();
+  assert.doesNotMatch(await row(page, "its lease has expired").innerText(), /root/);
+  await picture(page, "history-endings");
+});
+
 test("the local history has what a compaction has removed", async () => {
   const lease = await newLease();
   await put("kept", "older than the compaction");
