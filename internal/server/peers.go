@@ -118,7 +118,7 @@ func (p peerService) HashKV(
 	if err != nil {
 		return nil, err
 	}
-	// 0.9.0 tells a cairn this hash. A member with wrong data must get the same one from all others.
+	// 0.9.0 tells a cairn this hash. A member with wrong data must get one hash from all others.
 	if compacted != nil && p.server.peers.BesideUnnamed() {
 		h.Hash = h.WithoutRaise()
 	}
