@@ -173,8 +173,8 @@ func (r *Review) refusals() (n int64) {
 	return n
 }
 
-// lines returns the findings. Objects of the namespace home need no further name.
-func (r *Review) lines(home string, listAll bool) (all []string) {
+// lines returns the findings.
+func (r *Review) lines(listAll bool) (all []string) {
 	for f, keys := range r.findings {
 		var names []string
 		for i, k := range keys {
@@ -182,7 +182,7 @@ func (r *Review) lines(home string, listAll bool) (all []string) {
 				names = append(names, fmt.Sprint("and ", len(keys)-i, " more", ListHint))
 				break
 			}
-			if names = append(names, k.String()); k.Namespace != "" && k.Namespace != home {
+			if names = append(names, k.String()); k.Namespace != "" {
 				names[i] += " in " + k.Namespace
 			}
 		}
@@ -266,10 +266,10 @@ func (r *Review) ReusePast(earlier *Review) {
 	}
 }
 
-// Findings returns what the checks have found. Objects of the namespace home need no further name.
-func (p *Plan) Findings(home string, listAll bool) (lines []string) {
+// Findings returns what the checks have found.
+func (p *Plan) Findings(listAll bool) (lines []string) {
 	for _, root := range slices.Sorted(maps.Keys(p.reviews)) {
-		lines = append(lines, p.reviews[root].lines(home, listAll)...)
+		lines = append(lines, p.reviews[root].lines(listAll)...)
 	}
 	return lines
 }

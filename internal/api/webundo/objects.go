@@ -151,7 +151,7 @@ func pausingCommand(plan *undo.Plan, at, previewed int64) string {
 var withoutFlags = strings.NewReplacer(undo.ListHint, "", "use --exclude", "do not tick it")
 
 func findingsOf(plan *undo.Plan) []string {
-	findings := plan.Findings("", false)
+	findings := plan.Findings(false)
 	for i, line := range findings {
 		findings[i] = withoutFlags.Replace(line)
 	}

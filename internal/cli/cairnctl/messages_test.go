@@ -48,3 +48,16 @@ func TestHelpNamesWhatTheUserTyped(t *testing.T) {
 		}
 	}
 }
+
+func TestFlagsForKubernetesStandApart(t *testing.T) {
+	for command, want := range map[string]int{"undo": 0, "dump": 1, "history": 2} {
+		p, stdout, _ := program(t, nil, "", "--help")
+		p.Short = []string{command}
+		require.Zero(t, p.Run())
+		_, flags, _ := strings.Cut(stdout.String(), "\nFlags:\n")
+		usual, apart, _ := strings.Cut(flags, "\nFlags for Kubernetes:\n")
+		require.Contains(t, usual, "--include")
+		require.NotRegexp(t, "Kubernetes|namespace", usual)
+		require.Equal(t, want, strings.Count(apart, "      --"), apart)
+	}
+}

@@ -74,6 +74,7 @@ it needs no cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
 	o.AddFlags(cmd.Flags())
 	o.Archive.Add(cmd.Flags())
 	past.AddBackupFlag(cmd.Flags())
+	past.SetKubeFlagsApart(cmd, "namespace")
 	return cmd
 }
 

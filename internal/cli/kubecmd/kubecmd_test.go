@@ -164,7 +164,7 @@ func TestThePrefixIsFound(t *testing.T) {
 	c.setPool("shop/settings", 10)
 	want, backup := c.All(), c.backup()
 	require.Contains(t, c.OK("kube history cm/settings -n shop"+backup), `+   pool: "10"`)
-	for _, line := range []string{"kube undo cm/settings -n shop", "undo --namespace shop" + backup} {
+	for _, line := range []string{"kube undo cm/settings -n shop", "kube undo ns/shop" + backup} {
 		c.remove("configmaps/shop/settings")
 		c.apply(line)
 		require.Equal(t, want, c.All())

@@ -17,7 +17,7 @@ func TestEachFormOfUndoKeepsTheStatusAndRaisesTheGeneration(t *testing.T) {
 	for _, undo := range []func(){
 		func() { c.OK("kube undo deploy/web -n shop --yes --at " + at) },
 		func() { c.OK("undo /registry/ --changed --yes --at " + at) },
-		func() { c.OK("undo --namespace shop --changed --yes --at " + at) },
+		func() { c.OK("kube undo ns/shop --changed --yes --at " + at) },
 		func() { require.Empty(t, c.askConsole(at, key)) },
 	} {
 		c.store(key, "Deployment", `,"generation":7`, `,"spec":{"a":2},"status":{"seen":7}`)
@@ -106,17 +106,16 @@ func TestK3sGetsNoPause(t *testing.T) {
 	c := startCluster(t, kube.DefaultRoot)
 	c.Put(0, "/registry/secrets/kube-system/k3s-serving", encryptedValue)
 	want := c.All()
-	for _, line := range []string{"kube undo ns/shop", "undo --namespace shop"} {
-		c.store("namespaces/shop", "Namespace", deletionMark, "")
-		c.store("leases/kube-system/kube-controller-manager", "Lease", "", "")
-		before := c.Put(0)
-		require.NotContains(t, c.OK(line), "--pause-controllers")
-		refusal := c.fails(line + " --yes --pause-controllers")
-		require.Equal(t, before, c.Put(0))
-		c.remove("leases/ --prefix")
-		c.OK(c.advice(refusal, "--disable-controller-manager"))
-		require.Equal(t, want, c.All())
-	}
+	const line = "kube undo ns/shop"
+	c.store("namespaces/shop", "Namespace", deletionMark, "")
+	c.store("leases/kube-system/kube-controller-manager", "Lease", "", "")
+	before := c.Put(0)
+	require.NotContains(t, c.OK(line), "--pause-controllers")
+	refusal := c.fails(line + " --yes --pause-controllers")
+	require.Equal(t, before, c.Put(0))
+	c.remove("leases/ --prefix")
+	c.OK(c.advice(refusal, "--disable-controller-manager"))
+	require.Equal(t, want, c.All())
 }
 
 func TestAHelmUninstallIsOneMistake(t *testing.T) {

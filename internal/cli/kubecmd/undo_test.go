@@ -74,12 +74,12 @@ func TestOnlyAPlanThatNeedsAPauseAsksForOne(t *testing.T) {
 		"kube undo deploy/held -n shop": true, "kube undo rs/web-1 -n shop": true,
 		"kube undo ns/shop": true, "kube undo ns/shop --exclude rs/*": false,
 		"kube undo ns/gone": false, "kube undo ns/ending": true,
-		"undo --namespace shop --include */deployments/shop/web": false,
+		"kube undo ns/shop --include */deployments/shop/web": false,
 	} {
 		require.Contains(t, c.OK(line+backup),
 			map[bool]string{true: "--pause-controllers", false: "To do it"}[pauses], line)
 	}
-	c.apply(c.advice(c.fails("undo deployment/web --namespace shop"+backup), "For one object"))
+	c.apply("kube undo deployment/web -n shop" + backup)
 	require.Contains(t, c.All(), "/registry/deployments/shop/web")
 	c.apply(c.advice(c.fails("kube undo cm/a -n gone --yes"+backup), "To bring back the namespace"))
 	require.Contains(t, c.All(), "/registry/configmaps/gone/a")
@@ -157,12 +157,10 @@ func TestANewerStateInTheClusterIsOffered(t *testing.T) {
 	c.apply(c.advice(c.OK("kube undo cm/a -n shop"+backup), "newer state"))
 	c.apply(c.advice(c.fails("kube undo cm/new -n shop"+backup), "newer state"))
 	require.Equal(t, want, c.All())
-	for _, line := range []string{"kube undo ns/shop", "undo --namespace shop"} {
-		for _, lost := range []string{"none", "namespaces/shop"} {
-			c.remove(lost, "configmaps/ --prefix")
-			c.apply(c.advice(c.OK(line+backup), "newer state"))
-			require.Equal(t, want, c.All())
-		}
+	for _, lost := range []string{"none", "namespaces/shop"} {
+		c.remove(lost, "configmaps/ --prefix")
+		c.apply(c.advice(c.OK("kube undo ns/shop"+backup), "newer state"))
+		require.Equal(t, want, c.All())
 	}
 	c.remove("configmaps/shop/same")
 	c.setPool("shop/later", 1)
@@ -180,8 +178,9 @@ func TestBothPrefixesOfOpenShiftComeBack(t *testing.T) {
 	want, backup := c.All(), c.backup()
 	require.Contains(t, c.OK("kube get is,route -n shop -o name"+backup),
 		"imagestreams/web\nroutes/web\n")
-	for _, line := range []string{"kube undo ns/shop", "undo --namespace shop",
-		"undo /kubernetes.io --namespace shop", "undo /openshift.io --namespace shop"} {
+	for _, line := range []string{"kube undo ns/shop",
+		"kube undo ns/shop --etcd-prefix /kubernetes.io",
+		"kube undo ns/shop --etcd-prefix /openshift.io"} {
 		for _, source := range []string{"", backup} {
 			c.remove("namespaces/shop", "configmaps/shop/a", "/openshift.io/ --prefix")
 			c.OK(line + source + " --yes")
@@ -236,12 +235,11 @@ func TestAnOwnedNamespaceDoesNotComeBackEmptyInSilence(t *testing.T) {
 	c.store("namespaces/child", "Namespace", ownedBy("namespaces/shop"), "")
 	c.setPool("child/a", 1)
 	want := c.All()
-	for _, line := range []string{"kube undo ns/shop", "undo --namespace shop"} {
-		c.remove("namespaces/shop", "configmaps/child/a", "namespaces/child")
-		require.NotContains(t, c.OK("kube undo ns shop child"), "child comes back")
-		c.apply(c.advice(c.OK(line+" --yes"), "child comes back"))
-		require.Equal(t, want, c.All())
-	}
+	const line = "kube undo ns/shop"
+	c.remove("namespaces/shop", "configmaps/child/a", "namespaces/child")
+	require.NotContains(t, c.OK("kube undo ns shop child"), "child comes back")
+	c.apply(c.advice(c.OK(line+" --yes"), "child comes back"))
+	require.Equal(t, want, c.All())
 }
 
 func TestAnEncryptedObjectThatWasCreatedAgainStays(t *testing.T) {

@@ -188,6 +188,7 @@ It does not list keys of the v2 API.`,
 	f.BoolVar(&h.noNoise, "no-noise", false, "leave out the Leases and Events of Kubernetes")
 	h.AddFlags(f)
 	h.archive.Add(f)
+	SetKubeFlagsApart(cmd, "namespace", "no-noise")
 	AddBackupFlag(f)
 	return cmd
 }

@@ -3,6 +3,7 @@ package past
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"path"
 
 	"github.com/cairn-kv/cairn/client"
@@ -89,7 +90,8 @@ func (h *history) objectAdvice() string {
 	case k.IsNamespace() && kube.ValidNamespace(k.Name):
 		return NamespaceLine(d.Root, []string{k.Name}, h.backup.MomentFlag(d.Began-1)+flags)
 	case custom || k.Folder == kube.Definitions: // no built-in controller makes their objects anew
-		return UndoLine(d.Key, d.Began-1, " --cascade"+flags)
+		return KubeUndoLine(d.Root, []kube.Key{k},
+			fmt.Sprint(" --at rev:", d.Began-1, " --cascade", flags))
 	case d.Unfinished:
 		return UndoLine(d.Key, d.Began-1, " --exact --changed"+flags)
 	}

@@ -77,10 +77,10 @@ func (h *history) offerObject() {
 	h.runs.JoinUntimed = true
 	for _, run := range h.runs.Runs(undo.Deletion, 1) {
 		if run.Release.Name != "" && run.Last >= d.Began {
-			flags := fmt.Sprint(run.Root.Flag(), " --at rev:", run.First-1, h.pinnedFlags())
+			flags := fmt.Sprint(" --at rev:", run.First-1, h.pinnedFlags())
 			h.Note("The last deletion is a helm uninstall of %s.", words.Shown(run.Release.Name))
 			h.Note("To undo the last deletion: %s",
-				ObjectLine("undo", []kube.Key{run.Root.Parse(run.Key)}, flags))
+				KubeUndoLine(run.Root, []kube.Key{run.Root.Parse(run.Key)}, flags))
 			return
 		}
 		if run.First < d.Began && run.Revisions.Has(d.Began) {

@@ -20,7 +20,6 @@ import (
 type Selection struct {
 	Prefix     string
 	Exact      bool // the prefix is one key
-	Spreads    bool // the patterns are for other keys that belong to this one
 	include    []string
 	exclude    []string
 	Namespaces layout.Repeated // of Kubernetes; the prefix is their root then
@@ -34,6 +33,7 @@ func (s *Selection) AddPatternFlags(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.exclude, "exclude", nil, "no keys that match this `pattern`; can be repeated")
 }
 
+// AddFlags adds the patterns and --namespace.
 func (s *Selection) AddFlags(f *pflag.FlagSet) {
 	s.AddPatternFlags(f)
 	f.Var(&s.Namespaces, "namespace",
@@ -61,7 +61,7 @@ func (s *Selection) Take(args []string, usage string) error {
 	switch named := s.Namespaces != nil; {
 	case named && len(args) == 0:
 		s.Prefix, s.AnyRoot = string(kube.DefaultRoot), true
-	case len(args) == 0 && s.include != nil && !s.Spreads: // the patterns choose among all keys
+	case len(args) == 0 && s.include != nil: // the patterns choose among all keys
 	case len(args) != 1:
 		return etcdctl.BadArgs("%s", usage)
 	case named:
@@ -75,7 +75,7 @@ func (s *Selection) Take(args []string, usage string) error {
 	}
 	for _, pattern := range slices.Concat(s.include, s.exclude) {
 		parts := literalsOf(pattern)
-		if !s.Spreads && !strings.HasPrefix(parts[0], span) &&
+		if !strings.HasPrefix(parts[0], span) &&
 			(len(parts) == 1 || !strings.HasPrefix(s.Prefix, parts[0])) {
 			return etcdctl.BadArgs("%q can match no key that begins with %q. A pattern must match "+
 				"the whole key, such as %q", pattern, s.Prefix, "*"+strings.Trim(pattern, "*")+"*")

@@ -77,10 +77,16 @@ func PrefixUsage() string {
 	return `name one prefix, or "" for all keys`
 }
 
-// NamespaceLine is undoLine for namespaces of Kubernetes.
+// KubeUndoLine returns a `cairn kube undo` for a command that has no --etcd-prefix of its own.
+func KubeUndoLine(root kube.Root, objects []kube.Key, flags string) string {
+	return ObjectLine("undo", objects, root.Flag()+flags)
+}
+
+// NamespaceLine is KubeUndoLine for namespaces.
 func NamespaceLine(root kube.Root, namespaces []string, flags string) string {
-	if root != kube.DefaultRoot {
-		flags = " " + layout.ShellKey(string(root)) + flags
+	var objects []kube.Key
+	for _, name := range namespaces {
+		objects = append(objects, kube.Key{Folder: kube.Namespaces, Name: name})
 	}
-	return "cairn undo --namespace " + strings.Join(namespaces, " --namespace ") + flags
+	return KubeUndoLine(root, objects, flags)
 }

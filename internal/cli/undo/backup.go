@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
@@ -15,13 +14,13 @@ import (
 // takeBackup reads --backup. Call it after takeRevisions.
 func (u *undo) takeBackup(cmd *cobra.Command) (err error) {
 	u.BackupLine = u.LineWithBackup("undo", past.RepeatedFlags(cmd, "at", "revisions", "yes",
-		"pause-controllers", "archive", "archive-key-file"))
+		"archive", "archive-key-file"))
 	u.Backup, err = past.BackupOf(cmd.Flags(), &u.Archive)
 	if u.Backup == nil {
 		return err
 	}
-	u.clusterFlags = past.RepeatedFlags(cmd, "at", "yes", "pause-controllers", "archive",
-		"archive-key-file", "backup", "skip-hash-check") + u.PatternFlags()
+	u.clusterFlags = past.RepeatedFlags(cmd, "at", "yes", "archive", "archive-key-file", "backup",
+		"skip-hash-check") + u.PatternFlags()
 	u.Backup.Through = u.revisions.Last()
 	if u.moments == nil {
 		u.moments = layout.Repeated{"latest"}
@@ -38,12 +37,8 @@ func (u *undo) withBackup(work clusterWork) clusterWork {
 	}
 	return func(ctx context.Context, c *client.Client) error {
 		defer u.Backup.Close()
-		newest, err := u.OpenBackup(ctx, c)
-		if err != nil {
+		if _, err := u.OpenBackup(ctx, c); err != nil {
 			return bulk.NothingWritten(err)
-		}
-		for i, at := range u.ats {
-			u.ats[i].Revision = cmp.Or(at.Revision, newest)
 		}
 		return work(ctx, c)
 	}

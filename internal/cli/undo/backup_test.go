@@ -21,7 +21,7 @@ func saveBackup(m *clitest.Member) string {
 
 // undoIn returns the last undo that an output names.
 func undoIn(t *testing.T, output string) string {
-	all := regexp.MustCompile(`(?m): cairn (undo .*)$`).FindAllStringSubmatch(output, -1)
+	all := regexp.MustCompile(`(?m): cairn ((?:kube )?undo .*)$`).FindAllStringSubmatch(output, -1)
 	require.NotEmpty(t, all, output)
 	return all[len(all)-1][1]
 }
@@ -93,7 +93,7 @@ func TestABackupThatCannotServeWritesNothing(t *testing.T) {
 		{"undo a/ --yes --backup FILE.none", 1, "no such file"},
 		{"undo a/ --yes --backup FILE --at rev:3", 1, "only rev:1 to rev:2"},
 		{"undo a/ --yes --backup FILE --revisions 3", 1, "only rev:1 to rev:2"},
-		{"undo --namespace shop --yes --backup FILE", 1, "another backup"},
+		{"kube undo ns/shop --yes --backup FILE", 1, "another backup"},
 		{"undo a/ --yes --backup FILE --at 10m", 128, "no times"},
 		{"history a/1 --backup FILE --since 10m", 128, "no times"},
 		{"undo a/ --yes --backup FILE --archive FILE", 128, "not both"},

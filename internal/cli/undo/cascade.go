@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
@@ -60,76 +59,16 @@ func (n *objectUndo) targetOf(k kube.Key) *target {
 	}))]
 }
 
-// findKeys sets the root, and returns the objects that the user has named.
-func (n *objectUndo) findKeys(ctx context.Context) (keys []kube.Key, err error) {
-	if n.named != nil {
-		return n.named.Objects, nil
-	}
-	if n.cascade {
-		if err := n.begin(ctx, n.client); err != nil {
-			return nil, err
-		}
-		if n.root, err = n.plan.RootOf(ctx, n.Prefix); err == nil && n.root == "" {
-			err = fmt.Errorf("--cascade needs the key of one object of Kubernetes, and %q is none. "+
-				"`cairn history /registry/ --prefix --deleted` lists such keys", n.Prefix)
-		}
-		return []kube.Key{n.root.Parse(n.Prefix)}, err
-	}
-	for _, name := range n.Namespaces {
-		keys = append(keys, kube.Key{Folder: kube.Namespaces, Name: name})
-	}
-	switch n.root = n.Root(); {
-	case n.root == kube.OpenShiftKinds:
-		n.root = kube.OpenShiftRoot
-	case n.AnyRoot:
-		if n.root, err = n.FindRoot(ctx, n.client); errors.Is(err, past.ErrSeveralRoots) {
-			err = fmt.Errorf("%w. Give one of them as the argument", err)
-		}
-	}
-	return keys, err
-}
-
-// explainRoot replaces the error for a namespace that was not found, if the argument is no root.
-func (n *objectUndo) explainRoot(ctx context.Context, err error) error {
-	if _, missing := errors.AsType[NoTargetError](err); !missing || n.cascade || n.AnyRoot {
-		return err
-	}
-	used := false
-	scanErr := n.Scan(ctx, n.client, n.root.Key(kube.Namespaces, ""), func(_, _ string) {
-		used = true
-	})
-	if used || scanErr != nil {
-		return err
-	}
-	argument := strings.TrimSuffix(n.Prefix, "/")
-	err = fmt.Errorf("with --namespace, the argument is the prefix of all keys of Kubernetes, and "+
-		"%q has no namespaces. Leave it out for the whole namespace", argument)
-	if strings.Index(argument, "/") > 0 {
-		err = fmt.Errorf("%w. For one object: cairn kube undo %s -n %s%s", err,
-			layout.ShellKey(argument), n.Namespaces[0],
-			strings.Replace(n.connection, " --values", "", 1))
-	}
-	return err
-}
-
-func (n *objectUndo) findTargets(ctx context.Context) error {
-	keys, err := n.findKeys(ctx)
-	if err != nil {
-		return err
-	}
+func (n *objectUndo) findTargets(ctx context.Context) (err error) {
 	n.began, err = command.CheckRead(ctx, n.client, n.root.Span(), 0, client.WithPrefix())
 	if err != nil {
 		return err
 	}
-	findMoment := n.findMoment
-	if n.named != nil {
-		findMoment = n.findNamedMoment
-	}
-	for i, k := range keys {
+	for i, k := range n.named.Objects {
 		t := &target{OldKeys: *n.Below(n.root.Span()), key: k}
 		if n.targets = append(n.targets, t); n.ats != nil {
 			t.At, t.Revision = n.ats[i%len(n.ats)], n.ats[i%len(n.ats)].Revision
-		} else if err := findMoment(ctx, t); err != nil {
+		} else if err := n.findNamedMoment(ctx, t); err != nil {
 			return err
 		}
 	}
@@ -301,7 +240,7 @@ func (n *objectUndo) checkStillDeleted(ctx context.Context, t *target) error {
 	if now == nil || kube.Decode(now.Value).Deleting {
 		return err
 	}
-	if n.named != nil && !t.key.HoldsObjects() {
+	if !t.key.HoldsObjects() {
 		if n.resetChanged {
 			return nil
 		}

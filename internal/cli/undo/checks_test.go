@@ -81,8 +81,10 @@ func TestUndoWritesNothingUnreadable(t *testing.T) {
 
 	stdout, stderr := m.Run(1, "", undoShop+" --yes --at "+at)
 	require.Contains(t, stdout, "Done: 2 objects.\nThe result is unchecked")
-	require.Regexp(t, "configmaps/damaged: the value is damaged.*\n.*configmaps/owned: the owner.*\n"+
-		".*secrets/s: .* key k8s:enc:aescbc:v1:key1:, .*\n.*widgets.example.com/w: .* version v1", stderr)
+	require.Regexp(t, "configmaps/damaged in shop: the value is damaged.*\n"+
+		".*configmaps/owned in shop: the owner.*\n"+
+		".*secrets/s in shop: .* key k8s:enc:aescbc:v1:key1:, .*\n"+
+		".*widgets.example.com/w in shop: .* version v1", stderr)
 	require.Contains(t, stderr, "left out 4 objects")
 	require.Contains(t, m.OK(adviceIn(stdout)), "Nothing to bring back")
 	m.Run(1, "", "undo /registry/secrets/ --yes --at "+at)
@@ -141,8 +143,9 @@ func TestAFinishedJobDoesNotRunAgain(t *testing.T) {
 	store(m, "jobs/shop/ran", "Job", "", complete)
 	remove(m, "jobs/shop/ran", "jobs/shop/cut", "rolebindings/shop/revoked")
 	m.CompactAll()
-	require.Regexp(t, "Left out: jobs/ran: finished.*\nWarning: jobs/cut will start again.*\n"+
-		"Warning: rolebindings/revoked will grant", m.OK(undoShop+" --yes --at "+at))
+	require.Regexp(t, "Left out: jobs/ran in shop: finished.*\n"+
+		"Warning: jobs/cut in shop will start again.*\n"+
+		"Warning: rolebindings/revoked in shop will grant", m.OK(undoShop+" --yes --at "+at))
 	require.False(t, has(m, "jobs/shop/ran"))
 	require.True(t, has(m, "jobs/shop/cut"))
 }
@@ -162,11 +165,11 @@ func TestTheAdviceForACRDBringsBackWhatItsObjectsOwned(t *testing.T) {
 	remove(m, "configmaps/shop/unrelated", "secrets/shop/s", widget, crd, "configmaps/shop/owned")
 
 	advice := adviceIn(m.OK("history /registry/ --prefix --deleted"))
-	require.Contains(t, advice, crd+" --at "+at+" --cascade")
+	require.Contains(t, advice, "/widgets.example.com --at "+at+" --cascade")
 	require.Equal(t, advice, adviceIn(m.OK("history /registry/apiextensions.k8s.io/ --prefix")))
 	_, warning := m.Run(0, "", "undo /registry/"+crd+" --exact --at "+at)
 	require.Equal(t, strings.Replace(advice, " --previewed rev:13", "", 1), adviceIn(warning))
-	stdout, _ := m.Run(0, "", "undo --cascade /registry/"+widget)
+	stdout, _ := m.Run(0, "", "kube undo widgets/w -n shop")
 	require.Regexp(t, "(?s)has followed the deletion of customres.*3 objects.*--pause-controllers", stdout)
 	stdout, stderr := m.Run(0, "", advice+" --yes")
 	require.Contains(t, stdout, "Done: 3 objects.")
@@ -191,7 +194,8 @@ func TestANamespaceComesBackWithItsOwner(t *testing.T) {
 	remove(m, "configmaps/shop/c", "namespaces/shop")
 
 	_, stderr := m.Run(1, "", undoShop+" --yes --at "+late)
-	require.Regexp(t, "configmaps/c: the namespace shop is gone.*\n.*namespaces/shop: the owner", stderr)
+	require.Regexp(t, "configmaps/c in shop: the namespace shop is gone.*\n"+
+		".*namespaces/shop: the owner", stderr)
 	stdout, stderr := m.Run(0, "", undoShop+" --yes")
 	require.Contains(t, stdout, "Done: 3 objects.")
 	m.OK(adviceIn(stderr) + " --yes")
@@ -207,8 +211,8 @@ func TestSeveralNamespacesHaveTheirOwnMoments(t *testing.T) {
 		store(m, "namespaces/"+name, "Namespace", deletionMark, "")
 		remove(m, "configmaps/"+name+"/c", "namespaces/"+name)
 	}
-	line := adviceIn(m.OK(undoShop + " --namespace pay"))
-	require.Contains(t, line, "--namespace shop --namespace pay --at rev:3 --at rev:8")
+	line := adviceIn(m.OK(undoShop + " ns/pay"))
+	require.Contains(t, line, "namespaces/shop namespaces/pay --at rev:3 --at rev:8")
 	require.Contains(t, m.OK(strings.TrimSuffix(line, " --pause-controllers")), "Done: 4 objects.")
 	require.Contains(t, m.OK("dump --namespace shop --namespace pay"), "Dumped 4 keys")
 	require.Contains(t, m.OK("undo a --at rev:1 --at rev:2"), "--at takes one value")

@@ -16,7 +16,7 @@ import (
 func (n *objectUndo) collect(ctx context.Context, all []*target) (err error) {
 	wanted := planner.Targets{Root: n.root, Selects: n.selects,
 		IsNamed:        func(k kube.Key) bool { return n.targetOf(k).key == k },
-		SkipsRevisions: n.named != nil && !n.named.cascadeGiven}
+		SkipsRevisions: !n.named.cascadeGiven}
 	var deleted []*target
 	for _, t := range all {
 		t.isRelease, err = n.addRelease(ctx, t, &wanted)
@@ -45,9 +45,7 @@ func (n *objectUndo) collect(ctx context.Context, all []*target) (err error) {
 	if err != nil {
 		return err
 	}
-	if n.cascade {
-		first.hidden = found.Hidden
-	}
+	first.hidden = found.Hidden
 
 	for _, t := range deleted {
 		t.value, t.Revision = found.Values[t.key], first.Revision
@@ -66,7 +64,7 @@ func (n *objectUndo) collect(ctx context.Context, all []*target) (err error) {
 // collectOverwritten adds only the target if it was never deleted. That also saves a read of all
 // objects.
 func (n *objectUndo) collectOverwritten(ctx context.Context, t *target) (done bool, _ error) {
-	if n.named == nil || n.named.cascade || t.key.HoldsObjects() && !n.named.onlyNamed() {
+	if n.named.cascade || (t.key.HoldsObjects() && !n.named.onlyNamed()) {
 		return false, nil
 	}
 	key := n.root.Of(t.key)
@@ -90,10 +88,7 @@ func (n *objectUndo) collectOverwritten(ctx context.Context, t *target) (done bo
 	return done, err
 }
 
-// selects applies the patterns. Those of `cairn kube` may also have kubectl's names.
+// selects applies the patterns, which may have keys or kubectl's names.
 func (n *objectUndo) selects(k kube.Key) bool {
-	if n.named != nil {
-		return n.Matches(append(n.named.NamesOf(k), n.root.Of(k))...)
-	}
-	return n.Matches(n.root.Of(k))
+	return n.Matches(append(n.named.NamesOf(k), n.root.Of(k))...)
 }

@@ -1,6 +1,8 @@
 package undo
 
 import (
+	"github.com/spf13/cobra"
+
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/dump"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
@@ -8,8 +10,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/screens"
 )
 
+// KubeCommand is set from outside, because package kubecmd imports this one.
+var KubeCommand func(*command.App) *cobra.Command
+
 func commands(s *etcdctl.Session) {
 	a := &command.App{Session: s}
 	s.Add("", Command(a), past.HistoryCommand(a), dump.Command(a), dump.LoadCommand(a))
+	s.Add("", KubeCommand(a))
 	s.Add("member", screens.Top(a))
 }

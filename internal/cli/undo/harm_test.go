@@ -90,12 +90,11 @@ func TestTheEndOfAJobIsSoughtFromTheEarliestMoment(t *testing.T) {
 	store(m, "jobs/shop/j", "Job", "", `},"status":{"conditions":[{"type":"Failed","status":"True"}]`)
 	remove(m, "jobs/shop/j")
 	// The zero moment is the latest one. Like a time, it has no revision before its keys are read.
-	u, stderr := spoiledUndo(m, past.Selection{Prefix: "/registry/",
-		Namespaces: []string{"pay", "shop"}}, 0, func() error { return nil })
+	u, stderr := spoiledUndo(m, past.Selection{}, 0, func() error { return nil })
 	at, err := archive.ParseAt(early, time.Time{})
 	require.NoError(t, err)
 	u.ats = append(u.ats, at)
-	require.NoError(t, u.runObjects(t.Context(), m.Client))
+	require.NoError(t, runOnNamespaces(m, u, "pay", "shop"))
 	require.Contains(t, stderr.String(), "Left out: jobs/j in shop: finished")
 }
 

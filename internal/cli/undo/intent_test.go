@@ -73,7 +73,7 @@ func TestTheCautionForOwnersNamesTheTopOne(t *testing.T) {
 		"the owner was not deleted")
 	m.OK("del /registry/ --prefix")
 	advice := undoIn(t, m.OK("undo /registry/ --at rev:4"))
-	require.Contains(t, advice, "deployments/shop/web")
+	require.Contains(t, advice, "kube undo deployments/web -n shop")
 	m.OK(advice + " --yes")
 	require.Equal(t, want, m.All())
 }

@@ -19,8 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
 )
 
-// NamedUndo is one run of `cairn kube undo`. Unlike --cascade, it also resets an object that the
-// user has named, and its preview has diffs.
+// NamedUndo is one run of `cairn kube undo`.
 type NamedUndo struct {
 	Source  past.OldKeys // with an open backup, if there is one
 	Root    kube.Root
@@ -76,17 +75,14 @@ func (r *NamedUndo) Run(ctx context.Context, cmd *cobra.Command, c *client.Clien
 	sources := []string{"archive", "archive-key-file", "backup", "skip-hash-check"}
 	choices := []string{"at", "yes", "pause-controllers", "all-namespaces", "changed", "list",
 		"cascade"}
-	u := &undo{OldKeys: r.Source, ats: r.Moments, cascade: true, yes: r.yes, pause: r.pause,
+	u := &undo{OldKeys: r.Source, ats: r.Moments, ofObjects: true, yes: r.yes, pause: r.pause,
 		consent: r.consent, resetChanged: r.resetChanged, listAll: r.listAll, flags: flags(),
-		clusterFlags: flags(sources...), connection: r.Repeat(choices...),
-		replanned: true} // showDiffs lists the objects, in place of their keys
+		clusterFlags: flags(sources...), connection: r.Repeat(choices...)}
 	u.reverseFlags = r.Repeat(slices.Concat(sources, choices, []string{"etcd-prefix"})...) +
 		r.StoreFlags
 	u.sourceFlags = r.Repeat(append(choices, "etcd-prefix")...)
 	u.BackupLine = past.ObjectLine("undo", r.Objects, u.clusterFlags+" --backup FILE")
-	n := newObjectUndo(u, c)
-	n.named, n.root = r, r.Root
-	return n.run(ctx)
+	return newObjectUndo(u, c, r).run(ctx)
 }
 
 // objectMistakes are changes of one key. The revision of a missing one is 0.
@@ -191,11 +187,11 @@ func (n *objectUndo) findNamedMoment(ctx context.Context, t *target) error {
 }
 
 // onlyNamed reports whether the user has excluded all objects but the named ones.
-func (r *NamedUndo) onlyNamed() bool { return r != nil && r.cascadeGiven && !r.cascade }
+func (r *NamedUndo) onlyNamed() bool { return r.cascadeGiven && !r.cascade }
 
 // resets reports whether a named object has been overwritten, so that it needs no --changed.
 func (r *NamedUndo) resets(k kube.Key, then, now *client.KeyValue) bool {
-	if r == nil || !slices.Contains(r.Objects, k) || now == nil {
+	if !slices.Contains(r.Objects, k) || now == nil {
 		return false
 	}
 	was, is := kube.Decode(then.Value), kube.Decode(now.Value)

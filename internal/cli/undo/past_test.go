@@ -145,7 +145,8 @@ func TestUndoNamesTheKeysThatAreGoneAgain(t *testing.T) {
 
 // adviceIn returns the undo in a message.
 func adviceIn(text string) string {
-	line, _, _ := strings.Cut(text[strings.LastIndex(text, "cairn undo")+len("cairn "):], "\n")
+	at := max(strings.LastIndex(text, "cairn undo"), strings.LastIndex(text, "cairn kube undo"))
+	line, _, _ := strings.Cut(text[at+len("cairn "):], "\n")
 	return line
 }
 

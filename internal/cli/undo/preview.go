@@ -57,7 +57,7 @@ func (u *undo) showWrite(s planner.Step) {
 	}
 	*count++
 	u.found.sampleWrite(s.Key)
-	if u.listAll && !u.replanned || !u.byKind() && u.plan.Writes.Count < previewLines {
+	if !u.ofObjects && (u.listAll || u.plan.Writes.Count < previewLines) {
 		u.progress.Clear()
 		size := int64(len(cmp.Or(s.Old, s.Now).Value))
 		u.Say("%c %s  %s", mark, words.Shown(s.Key), words.Size(size))
@@ -94,11 +94,7 @@ func (u *undo) summarizeLeases() {
 
 // report prints the findings that the user has not seen yet.
 func (u *undo) report() {
-	home := ""
-	if len(u.Namespaces) == 1 {
-		home = u.Namespaces[0]
-	}
-	for _, line := range u.plan.Findings(home, u.listAll) {
+	for _, line := range u.plan.Findings(u.listAll) {
 		if !slices.Contains(u.reported, line) {
 			u.reported = append(u.reported, line)
 			u.Note("%s", line)
@@ -121,23 +117,23 @@ func (u *undo) warnOfWhole() {
 	if !found {
 		return
 	}
-	cascade := past.UndoLine(c.Root.Of(c.Top), u.Revision, " --cascade"+u.connection)
+	moment := fmt.Sprint(" --at rev:", u.Revision)
+	cascade := past.KubeUndoLine(c.Root, []kube.Key{c.Top}, moment+" --cascade"+u.sourceFlags)
 	switch {
 	case c.HiddenOwners && kube.ValidNamespace(c.Top.Name):
 		u.Note("Warning: some of these objects are encrypted. If they come back with their "+
 			"owners, the garbage collector may delete them again. To prevent that: %s",
-			past.NamespaceLine(c.Root, []string{c.Top.Name},
-				fmt.Sprint(" --at rev:", u.Revision, u.connection)))
+			past.NamespaceLine(c.Root, []string{c.Top.Name}, moment+u.sourceFlags))
 	case c.Top.IsNamespace() && kube.ValidNamespace(c.Top.Name):
 		u.Note("Warning: these keys have a namespace of Kubernetes. To bring it back whole, and "+
 			"nothing else: %s", past.NamespaceLine(c.Root, []string{c.Top.Name},
-			u.Backup.MomentFlag(u.Revision)+u.connection))
+			u.Backup.MomentFlag(u.Revision)+u.sourceFlags))
 	case c.Top.Folder == kube.Definitions:
 		u.Note("Warning: these keys have a CRD. To bring it back with its objects, and nothing "+
 			"else: %s", cascade)
 	default:
 		u.Note("Warning: some of these objects come back with their owners. The garbage collector "+
-			"may delete them again. To prevent that, undo the owner with --cascade: %s", cascade)
+			"may delete them again. To prevent that, undo the owner: %s", cascade)
 	}
 }
 

@@ -20,7 +20,7 @@ func (n *objectUndo) relativesOf(
 	keys := slices.Concat(all.Keys, all.Along)
 	homes := map[string]bool{"": all.Records != nil} // no owner reaches into another namespace
 	for _, k := range keys {
-		if k.IsNamespace() && (!n.cascade || n.named != nil) {
+		if k.IsNamespace() {
 			k.Namespace = k.Name
 		}
 		homes[k.Namespace] = true

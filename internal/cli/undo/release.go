@@ -52,7 +52,7 @@ func (n *objectUndo) addRelease(
 	ctx context.Context, t *target, wanted *planner.Targets,
 ) (added bool, _ error) {
 	_, isRecord := kube.RecordOf(t.key)
-	if !isRecord || n.named == nil || n.named.onlyNamed() {
+	if !isRecord || n.named.onlyNamed() {
 		return false, nil
 	}
 

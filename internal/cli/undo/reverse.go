@@ -20,13 +20,8 @@ const reverseAdvice = "To undo this undo: %s"
 
 // flagsOfReverse leaves out the source of the past: the cluster itself has the writes of the undo.
 func (u *undo) flagsOfReverse(cmd *cobra.Command) string {
-	dropped := []string{"at", "revisions", "yes", "changed", "created", "archive",
-		"archive-key-file", "backup", "skip-hash-check", "cascade", "pause-controllers"}
-	patterns := u.PatternFlags()
-	if u.byKind() { // such an undo also writes objects that these flags do not select
-		dropped, patterns = append(dropped, "exact"), ""
-	}
-	flags := past.RepeatedFlags(cmd, dropped...) + patterns
+	flags := past.RepeatedFlags(cmd, "at", "revisions", "yes", "changed", "created", "archive",
+		"archive-key-file", "backup", "skip-hash-check") + u.PatternFlags()
 	if cmd.Flag("archive").Changed && u.Archive.URL == "" {
 		flags += " --archive=" // the variable must not count there either
 	}

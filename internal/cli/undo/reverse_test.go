@@ -22,7 +22,7 @@ func TestKubectlTakesBackOnlyWhatAnUndoHasRevived(t *testing.T) {
 	store(m, web, "Deployment", "", "")
 	store(m, owned, "ConfigMap", ownedBy(web), "")
 	at := " --yes --at " + m.Put(0)
-	cascade := "undo --cascade --exact /registry/" + web
+	cascade := "kube undo deploy/web -n shop --cascade"
 
 	remove(m, owned)
 	before := m.All()
@@ -50,12 +50,11 @@ func TestNoAdviceDeletesANamespaceThatSomebodyHasCreatedMeanwhile(t *testing.T) 
 	}
 	store(m, "namespaces/shop", "Namespace", "", "")
 	m.OK("del /registry/ --prefix")
-	shop := past.Selection{Prefix: "/registry/", Namespaces: []string{"shop"}}
-	u, stderr := spoiledUndo(m, shop, 62, func() error {
+	u, stderr := spoiledUndo(m, past.Selection{}, 62, func() error {
 		storeAs(m, "new", "namespaces/shop", "Namespace", "", "")
 		return nil
 	})
-	require.NoError(t, u.runObjects(t.Context(), m.Client))
+	require.NoError(t, runOnNamespaces(m, u, "shop"))
 	require.Contains(t, stderr.String(), "this undo: cairn undo /registry/ ")
 }
 

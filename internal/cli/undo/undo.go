@@ -3,12 +3,14 @@ package undo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
@@ -31,11 +33,10 @@ type undo struct {
 	flags         string          // for a command that repeats this one
 	connection    string          // the part of them that any undo takes
 	moments       layout.Repeated // the values of --at
-	ats           []archive.At    // the same, parsed
+	ats           []archive.At    // those of `cairn kube undo`, parsed
 	foundMoment   bool            // the user has named none, so a later run may find another
-	cascade       bool
-	replanned     bool   // the user has seen a preview
-	previewLine   string // a new preview of the same moment, which shows what is still missing
+	ofObjects     bool            // it is `cairn kube undo`, whose preview has whole objects
+	previewLine   string          // a new preview of the same moment, which shows what is missing
 	pause         bool
 	yes           bool
 	listAll       bool
@@ -97,25 +98,21 @@ The command that a preview prints writes only what the preview has shown.
 In place of --at, --revisions takes back only what some revisions have done. All other
 writes stay.
 
-For Kubernetes, --namespace brings back deleted namespaces, and --cascade one object, such
-as a CRD, with all that was deleted with it. Both find the moment themselves. Each undo
-leaves out the objects that would destroy data or break the cluster, and names them.`,
+For objects and namespaces of Kubernetes, use "cairn kube undo". This command also leaves
+out the objects that would destroy data or break the cluster, and names them.`,
 		Example: `  cairn undo app/
   cairn undo app/ --at rev:88122 --exclude ` + words.ShellWord("app/cache/*") + ` --yes
   cairn undo app/ --revisions 83-87,90 --values
-  cairn undo app/ --backup snapshot.db
-  cairn undo --namespace shop --namespace pay`,
+  cairn undo app/ --backup snapshot.db`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			u.Spreads = u.cascade
 			if err := u.Take(args, past.PrefixUsage()); err != nil {
 				return err
 			}
-			u.flags = past.RepeatedFlags(cmd, "at", "revisions", "yes", "pause-controllers") +
-				u.PatternFlags()
+			u.flags = past.RepeatedFlags(cmd, "at", "revisions", "yes") + u.PatternFlags()
 			u.connection = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created",
-				"cascade", "prefix", "pause-controllers", "revisions")
+				"prefix", "revisions")
 			u.sourceFlags = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created",
-				"cascade", "prefix", "pause-controllers", "revisions", "list", "values")
+				"prefix", "revisions", "list", "values")
 			u.reverseFlags = u.flagsOfReverse(cmd)
 			if err := u.takeRevisions(); err != nil {
 				return err
@@ -123,69 +120,57 @@ leaves out the objects that would destroy data or break the cluster, and names t
 			if err := u.takeBackup(cmd); err != nil {
 				return err
 			}
-			u.listAll = u.listAll || u.values && u.byKind()
-			objects := u.byKind()
 			switch {
 			case u.Exact && (prefix || u.Prefix == ""):
 				return etcdctl.BadArgs("--exact needs one key, and no --prefix")
-			case u.Namespaces != nil && (u.Exact || u.deleteCreated):
-				return etcdctl.BadArgs("--namespace takes neither --exact nor --created")
-			case u.cascade && (u.Namespaces != nil || prefix || u.deleteCreated):
-				return etcdctl.BadArgs("--cascade takes one key, and no --namespace, --prefix or --created")
-			case !objects && u.pause:
-				return etcdctl.BadArgs("--pause-controllers needs --namespace or --cascade")
-			case !objects && u.moments == nil && !u.resetChanged && !u.deleteCreated:
+			case u.moments == nil && !u.resetChanged && !u.deleteCreated:
 				return a.WithCluster(cmd, etcdctl.TextOnly, u.runOnLastDeletion)
-			case !objects && u.moments.String() == "":
+			case u.moments.String() == "":
 				return etcdctl.BadArgs("give --at rev:N, a moment before the mistake. " +
 					"`cairn history PREFIX --prefix` finds the revision. Or give --backup FILE")
 			}
-			if err := u.takeMoments(); err != nil {
+			if err := u.takeMoment(); err != nil {
 				return err
-			}
-			if objects {
-				return a.WithCluster(cmd, etcdctl.TextOnly, u.withBackup(u.runObjects))
 			}
 			return a.WithCluster(cmd, etcdctl.TextOnly, u.withBackup(u.run))
 		},
 	}
 	f := cmd.Flags()
-	f.Var(&u.moments, "at", past.AtHelp+"; once, or once for each --namespace")
+	f.Var(&u.moments, "at", past.AtHelp)
 	f.Var(&u.revisionList, "revisions",
 		"in place of --at: undo only the changes of these revisions, such as 83-87,90")
 	f.BoolVar(&u.values, "values", false, "also print each value, now and after the undo")
-	f.BoolVar(&u.cascade, "cascade", false,
-		"this object of Kubernetes, and all that its deletion has taken with it")
 	f.BoolVar(&u.Exact, "exact", false, "only this key, not all keys that begin with it")
 	f.BoolVar(&prefix, "prefix", false, "has no effect: that is the default")
 	f.BoolVar(&u.yes, "yes", false, "write the changes")
 	f.BoolVar(&u.resetChanged, "changed", false, "also reset keys that were changed since")
 	f.BoolVar(&u.deleteCreated, "created", false, "also delete keys that were created since")
 	f.BoolVar(&u.listAll, "list", false, fmt.Sprint("list all changes, not only ", previewLines))
-	f.BoolVar(&u.pause, "pause-controllers", false,
-		"with --namespace or --cascade: pause kube-controller-manager, for the whole cluster")
-	u.AddFlags(f)
+	u.AddPatternFlags(f)
 	u.addFlags(f)
 	u.Archive.Add(f)
 	past.AddBackupFlag(f)
+	cmd.SetFlagErrorFunc(explainFlagOfKube)
 	return cmd
 }
 
-// takeMoments reads --at. Namespaces that were deleted one after the other need a moment each.
-func (u *undo) takeMoments() error {
-	if n := len(u.moments); n > 1 && n != len(u.Namespaces) {
-		if len(slices.Compact(slices.Clone(u.moments))) > 1 {
-			layout.WarnOfRepeatedFlag(u.Stderr, "at")
-		}
-		u.moments = u.moments[n-1:]
+// explainFlagOfKube is for a user who has left out the word "kube".
+func explainFlagOfKube(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	ofKube := []string{"namespace", "cascade", "pause-controllers"}
+	if !ok || !slices.Contains(ofKube, unknown.GetSpecifiedName()) {
+		return cmd.Parent().FlagErrorFunc()(cmd, err)
 	}
-	for _, text := range u.moments {
-		if err := u.ParseAt(text); err != nil {
-			return err
-		}
-		u.ats = append(u.ats, u.At)
+	return fmt.Errorf("%w. For Kubernetes, run `cairn kube undo namespace/NAME`, or "+
+		"`cairn kube undo KIND/NAME -n NAMESPACE`", err)
+}
+
+// takeMoment reads --at.
+func (u *undo) takeMoment() error {
+	if len(slices.Compact(slices.Clone(u.moments))) > 1 {
+		layout.WarnOfRepeatedFlag(u.Stderr, "at")
 	}
-	return nil
+	return u.ParseAt(u.moments[len(u.moments)-1])
 }
 
 // takeRevisions reads --revisions, which also gives the moment.
@@ -193,8 +178,8 @@ func (u *undo) takeRevisions() (err error) {
 	if u.revisionList == nil {
 		return nil
 	}
-	if u.moments != nil || u.byKind() {
-		return etcdctl.BadArgs("--revisions takes no --at, --namespace or --cascade")
+	if u.moments != nil {
+		return etcdctl.BadArgs("--revisions takes no --at")
 	}
 	if u.revisions, err = planner.ParseRevisions(u.revisionList.String()); err != nil {
 		return etcdctl.BadArgs("--revisions: %w", err)
@@ -315,9 +300,6 @@ func (u *undo) finish(
 
 // countObject takes an object of Kubernetes that has passed the checks.
 func (u *undo) countObject(kube.Root, kube.Key, bulk.Write) { u.found.objects++ }
-
-// byKind reports whether the undo is one of whole objects, whose preview counts them by kind.
-func (u *undo) byKind() bool { return u.Namespaces != nil || u.cascade }
 
 // laterWords describes the keys of differences.later.
 func (u *undo) laterWords() string {

@@ -40,7 +40,7 @@ func (u *undo) check(
 // unsureResets returns flags that select the objects which the undo could not write, and whose
 // deletionTimestamp it cannot see.
 func (u *undo) unsureResets(present bulk.KeyStream) (flags string, err error) {
-	if !u.byKind() {
+	if !u.ofObjects {
 		return "", nil
 	}
 	err = bulk.JoinKeys(u.plan.Refused.Keys(), present, func(refused, now *client.KeyValue) error {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
@@ -21,14 +20,14 @@ import (
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
-// objectUndo is one run of `cairn undo --namespace` or `--cascade`, or of `cairn kube undo`.
+// objectUndo is one run of `cairn kube undo`, from its targets to its writes.
 type objectUndo struct {
 	*undo
 	client  *client.Client
 	root    kube.Root
 	targets []*target
-	began   int64      // a revision before all writes
-	named   *NamedUndo // nil for `cairn undo`
+	began   int64 // a revision before all writes
+	named   *NamedUndo
 
 	objects *planner.ObjectSet
 	review  *planner.Review  // of the last plan
@@ -47,12 +46,9 @@ type kindCount struct {
 	reset int64
 }
 
-func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
-	return newObjectUndo(u, c).run(ctx)
-}
-
-func newObjectUndo(u *undo, c *client.Client) *objectUndo {
-	return &objectUndo{undo: u, client: c, objects: planner.NewObjectSet()}
+func newObjectUndo(u *undo, c *client.Client, named *NamedUndo) *objectUndo {
+	return &objectUndo{undo: u, client: c, named: named, root: named.Root,
+		objects: planner.NewObjectSet()}
 }
 
 func (n *objectUndo) run(ctx context.Context) error {
@@ -61,12 +57,12 @@ func (n *objectUndo) run(ctx context.Context) error {
 	defer n.shown.Close()
 	defer u.close()
 	if err := n.preview(ctx); err != nil {
-		return bulk.NothingWritten(n.explainRoot(ctx, err))
+		return bulk.NothingWritten(err)
 	}
 	if u.plan.Writes.Count == 0 {
 		return u.incomplete()
 	}
-	u.previewLine, u.replanned = n.line(""), true
+	u.previewLine = n.line("")
 	howToStop, err := n.adviceForPause(ctx)
 	if err != nil {
 		return bulk.NothingWritten(err)
@@ -137,7 +133,7 @@ const stopControllersOfK3s = "Kubernetes deletes restored objects again while it
 // adviceForPause says how to stop the controllers. It fails if the user's way would do harm.
 func (n *objectUndo) adviceForPause(ctx context.Context) (string, error) {
 	isK3s, err := planner.PauseEndsStore(ctx, n.client, n.root)
-	if !isK3s && (n.named == nil || !n.named.OnK3s) {
+	if !isK3s && !n.named.OnK3s {
 		return stopControllers + "\n  " + n.lineToWrite() + " --pause-controllers", err
 	}
 
@@ -169,26 +165,14 @@ func (n *objectUndo) line(flags string) string {
 // lineToWrite returns the command that writes the previewed plan.
 func (n *objectUndo) lineToWrite() string { return n.line(n.flagsToWrite(n.began)) }
 
-// lineFor returns an undo of some targets, in the form that the user has chosen.
-func (n *objectUndo) lineFor(targets []kube.Key, flags string) string {
-	if n.named != nil {
-		return past.ObjectLine("undo", targets, flags)
-	} else if n.cascade {
-		return "cairn undo " + layout.ShellKey(n.Prefix) + flags
-	}
-	var names []string
-	for _, k := range targets {
-		names = append(names, k.Name)
-	}
-	return past.NamespaceLine(n.root, names, flags)
+// lineFor returns an undo of some objects.
+func (n *objectUndo) lineFor(objects []kube.Key, flags string) string {
+	return past.ObjectLine("undo", objects, flags)
 }
 
-// lineForOther returns an undo of an object that is no target. `cairn undo` needs a flag for that.
-func (n *objectUndo) lineForOther(k kube.Key, revision int64, flag string) string {
-	if n.named != nil {
-		return n.lineFor([]kube.Key{k}, fmt.Sprint(" --at rev:", revision, n.connection))
-	}
-	return past.UndoLine(n.root.Of(k), revision, flag+n.connection)
+// lineForOther returns an undo of an object that is no target.
+func (n *objectUndo) lineForOther(k kube.Key, revision int64) string {
+	return n.lineFor([]kube.Key{k}, fmt.Sprint(" --at rev:", revision, n.connection))
 }
 
 func (n *objectUndo) preview(ctx context.Context) error {
@@ -199,12 +183,10 @@ func (n *objectUndo) preview(ctx context.Context) error {
 			return err
 		}
 	}
-	if n.named != nil {
-		if err := n.showDiffs(ctx); err != nil {
-			return err
-		}
-		defer n.adviseNamespaces(ctx)
+	if err := n.showDiffs(ctx); err != nil {
+		return err
 	}
+	defer n.adviseNamespaces(ctx)
 	var moments []string
 	for _, t := range n.targets {
 		moments = append(moments, fmt.Sprint("rev:", t.Revision))
@@ -213,7 +195,7 @@ func (n *objectUndo) preview(ctx context.Context) error {
 	if n.plan.Writes.Count == 0 {
 		n.Say("Nothing to bring back from %s.", from)
 	} else {
-		if n.named == nil || n.plan.Writes.Count > previewLines {
+		if n.plan.Writes.Count > previewLines {
 			n.Say("%10s  %5s  %s", "BRING BACK", "RESET", "KIND")
 			for _, kind := range slices.Sorted(maps.Keys(n.kinds)) {
 				n.Say("%10d  %5d  %s", n.kinds[kind].back, n.kinds[kind].reset, words.Shown(kind))
@@ -324,9 +306,7 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	n.shown = bulk.Spool{Order: bulk.ByKey}
 	var spoolErr error
 	n.plan.OnObject = func(_ kube.Root, k kube.Key, w bulk.Write) {
-		if n.named != nil {
-			spoolErr = cmp.Or(spoolErr, n.shown.Add(w))
-		}
+		spoolErr = cmp.Or(spoolErr, n.shown.Add(w))
 		if n.revives(k, w) {
 			n.revived = append(n.revived, k)
 		}
@@ -340,7 +320,7 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 		if n.objects.Above[k] || n.objects.Emptied[k] {
 			r.Note(k, []checks.Finding{{Text: checks.Subject + " comes back, too, but not the other " +
 				"objects that were deleted with it. For those: " +
-				n.lineForOther(k, n.Revision, " --cascade")}})
+				n.lineForOther(k, n.Revision)}})
 		}
 	}
 	err = n.plan.JudgeObjects(ctx)
@@ -358,7 +338,7 @@ func (n *objectUndo) noteHidden(r *planner.Review) {
 			seen[k] = true
 			text = cmp.Or(text, checks.Subject+": deleted since, but encrypted, so the "+
 				"owner is not known. If one belongs to these objects, name it, as in: "+
-				n.lineForOther(k, t.Revision, " --exact"))
+				n.lineForOther(k, t.Revision))
 			r.Note(k, []checks.Finding{{Verdict: checks.Skip, Text: text}})
 		}
 	}

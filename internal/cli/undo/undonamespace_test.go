@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,7 +25,7 @@ import (
 const (
 	deletionMark = `,"deletionTimestamp":"2026-01-01T00:00:00Z"`
 	managerLease = "leases/kube-system/kube-controller-manager"
-	undoShop     = "undo --namespace shop"
+	undoShop     = "kube undo ns/shop"
 )
 
 // store writes an object whose UID is its key.
@@ -71,6 +74,16 @@ func loseShop(m *clitest.Member) map[string]string {
 	return want
 }
 
+// runOnNamespaces is `cairn kube undo` for the result of spoiledUndo.
+func runOnNamespaces(m *clitest.Member, u *undo, names ...string) error {
+	named := &NamedUndo{Root: kube.DefaultRoot, NamesOf: func(kube.Key) []string { return nil }}
+	for _, name := range names {
+		named.Objects = append(named.Objects, kube.Key{Folder: kube.Namespaces, Name: name})
+	}
+	u.Prefix, u.ofObjects = string(kube.DefaultRoot), true
+	return newObjectUndo(u, m.Client, named).run(m.T.Context())
+}
+
 func TestUndoOfANamespace(t *testing.T) {
 	m := clitest.Start(t, commands, withLocalHistory)
 	want := loseShop(m)
@@ -78,22 +91,19 @@ func TestUndoOfANamespace(t *testing.T) {
 	require.Regexp(t, ` 16 .*\(Namespace shop: deletion began\)\n(.*\n)*.* is being deleted`, history)
 	require.NotRegexp(t, "events|shop2", history)
 	stdout, stderr := m.Run(0, "", adviceIn(history))
-	require.Contains(t, stdout, `rev:16.
-BRING BACK  RESET  KIND
-         0      1  namespaces
-         1      0  persistentvolumeclaims
-         1      0  pods
-         0      1  secrets
-         1      0  services
-         1      0  widgets.example.com
-6 objects from rev:15.
+	require.Equal(t, []string{"~ namespaces/shop", "+ persistentvolumeclaims/data in shop",
+		"+ pods/alone in shop", "~ secrets/held in shop", "+ services/web in shop",
+		"+ widgets.example.com/w in shop"}, slices.SortedFunc(
+		slices.Values(regexp.MustCompile(`(?m)^[+~] .*`).FindAllString(stdout, -1)),
+		func(a, b string) int { return strings.Compare(a[1:], b[1:]) }))
+	require.Contains(t, stdout, `6 objects from rev:15.
 Left out, because Kubernetes makes new ones: 1 configmaps, 1 events, 1 pods, 1 resourceclaims.
 Nothing was written.`)
 	require.Regexp(t, "(?s)reserves the node ports again"+
-		".*volume v of persistentvolumeclaims/data is gone", stderr)
+		".*volume v of persistentvolumeclaims/data in shop is gone", stderr)
 	for line, text := range map[string]string{
 		adviceIn(stdout):          "has no Lease",
-		undoShop + "2":            "found no start of a deletion",
+		undoShop + "2":            "found no deletion",
 		undoShop + " --at rev:1":  "did not exist",
 		undoShop + " --at rev:16": "was being deleted already",
 	} {
@@ -227,12 +237,11 @@ func TestUndoDoubtsAnEncryptedObjectThatChangesMeanwhile(t *testing.T) {
 		store(m, fmt.Sprint("pods/shop/p", i), "Pod", "", "")
 	}
 	want := loseShop(m)
-	u, _ := spoiledUndo(m, past.Selection{Prefix: "/registry/", Namespaces: []string{"shop"}}, 76,
-		func() error {
-			m.OK("put /registry/secrets/shop/held k8s:enc:3")
-			return nil
-		})
-	err := u.runObjects(t.Context(), m.Client)
+	u, _ := spoiledUndo(m, past.Selection{}, 76, func() error {
+		m.OK("put /registry/secrets/shop/held k8s:enc:3")
+		return nil
+	})
+	err := runOnNamespaces(m, u, "shop")
 	require.ErrorContains(t, err, "may still be Terminating")
 	require.Contains(t, m.OK(undoIn(t, m.OK(adviceIn(err.Error())))), "Done: 1 object.")
 	require.Equal(t, want, m.All())

@@ -46,8 +46,8 @@ kubectl delete secret revoked
 kubectl create secret generic later
 kubectl delete namespace shop`)
 	s.compact()
-	require.Contains(t, s.shell("! cairn undo --namespace shop"),
-		": cairn undo --namespace shop --backup FILE\n")
+	require.Contains(t, s.shell("! cairn kube undo ns/shop"),
+		": cairn kube undo namespaces/shop --backup FILE\n")
 
 	out := ""
 	for _, b := range blocks {

@@ -126,7 +126,7 @@ func (s *site) followGuide(ns string) (out string) {
 	out += s.shell("cairn history /registry/ --prefix --no-noise --since 5m --limit 10")
 	out += s.shell("cairn top --namespaces --once")
 	require.Contains(s.t, out, "(Namespace "+ns+": deletion began)")
-	require.Contains(s.t, out, "To undo the last deletion: cairn undo --namespace "+ns+
+	require.Contains(s.t, out, "To undo the last deletion: cairn kube undo namespaces/"+ns+
 		" --previewed rev:")
 	require.Regexp(s.t, `(?m)^ `+ns+` +\d{3} `, out, "top")
 	require.NotContains(s.t, out, "/registry/leases/")
@@ -140,7 +140,7 @@ var runs = []struct {
 	undo        func(s *site, ns string, number int)
 }{
 	{"shop", false, func(s *site, ns string, _ int) {
-		out, err := s.command("cairn undo --yes --namespace " + ns).CombinedOutput()
+		out, err := s.command("cairn kube undo --yes ns/" + ns).CombinedOutput()
 		require.Error(s.t, err)
 		require.Contains(s.t, string(out), "kube-controller-manager is running")
 		require.True(s.t, s.isGone("/api/v1/namespaces/"+ns))
@@ -151,7 +151,7 @@ var runs = []struct {
 		require.Regexp(s.t, ` 100 +1  secrets`, s.followGuide(ns))
 	}},
 	{"shop-killed", false, func(s *site, ns string, _ int) {
-		undo := s.command("exec cairn undo --yes --pause-controllers --namespace " + ns)
+		undo := s.command("exec cairn kube undo --yes --pause-controllers ns/" + ns)
 		require.NoError(s.t, undo.Start())
 		s.AwaitText(managerLease, "cairn-undo")
 		require.NoError(s.t, undo.Process.Kill())
@@ -166,7 +166,7 @@ var runs = []struct {
 	{"shop-taken", false, func(s *site, ns string, number int) {
 		s.shell("kubectl delete persistentvolume " + ns)
 		s.create(in("default", "services"), "rival", "", fmt.Sprintf(service, number))
-		out := s.shell("! cairn undo --yes --pause-controllers --namespace " + ns)
+		out := s.shell("! cairn kube undo --yes --pause-controllers ns/" + ns)
 		for _, what := range []string{"address 10.0.0.", "node port 300"} {
 			require.Contains(s.t, out, fmt.Sprint(what, number, " is taken by services/rival"))
 		}
@@ -183,7 +183,7 @@ var runs = []struct {
 	}},
 	{"shop-by-hand", false, func(s *site, ns string, _ int) {
 		s.stopManager()
-		s.shell("cairn undo --yes --namespace " + ns)
+		s.shell("cairn kube undo --yes ns/" + ns)
 		s.stopManager = s.StartManager(true)
 	}},
 }

@@ -36,7 +36,7 @@ END
 
 bring_back() {
 	kubectl delete namespace shop --timeout "${PATIENCE}s"
-	store undo --namespace shop --yes --pause-controllers
+	store kube undo ns/shop --yes --pause-controllers
 	eventually quietly has_started 2
 	eventually quietly kubectl exec bare -- true
 	kubectl wait --for condition=complete job/once --timeout 0

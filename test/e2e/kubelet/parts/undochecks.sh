@@ -14,7 +14,7 @@ gone() { same "$(kubectl get "$@" --ignore-not-found -o name)" "" "what is left 
 
 # printed TEXT runs the last undo in a text. It has the flags for the connection.
 printed() {
-	eval "kubectl -n kube-system exec etcd-n1 -- $(grep -o 'cairn undo .*' <<<"$1" | tail -n 1)" 2>&1
+	eval "kubectl -n kube-system exec etcd-n1 -- $(grep -oE 'cairn (kube )?undo .*' <<<"$1" | tail -n 1)" 2>&1
 }
 
 api_process() { uid -n kube-system pod kube-apiserver-n1; }
@@ -119,8 +119,8 @@ finished_job() {
 		jq '.spec.ttlSecondsAfterFinished = 0' | kubectl create -f -
 	eventually quietly gone job once
 	at=$(store history /registry/jobs/live/once -w json | jq -s '.[0].revision')
-	out=$(store undo --namespace live --at "rev:$at" --yes --pause-controllers 2>&1)
-	contains "$out" "Left out: jobs/once: finished" "the undo"
+	out=$(store kube undo ns/live --at "rev:$at" --yes --pause-controllers 2>&1)
+	contains "$out" "Left out: jobs/once in live: finished" "the undo"
 	gone job once
 }
 
@@ -135,13 +135,13 @@ make_mistakes() {
 	open_db new
 	kubectl patch persistentvolume "$(db_volume)" -p '{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}'
 	restart_api key2
-	contains "$(store undo --namespace aged 2>&1)" "Left out: secrets/password" "the preview without a live Secret"
+	contains "$(store kube undo ns/aged 2>&1)" "Left out: secrets/password" "the preview without a live Secret"
 	object v1 Secret live newer
 }
 
 several_namespaces() {
 	local out status=0
-	out=$(store undo --namespace aged --namespace rented)
+	out=$(store kube undo ns/aged ns/rented)
 	contains "$out" "its kubelet doubles" "the preview"
 	out=$(printed "$out") || status=$?
 	echo "$out"
@@ -158,7 +158,7 @@ volume_in_use() {
 	local claim volume out undo
 	claim=$(uid -n db pvc data) volume=$(db_volume)
 	undo=(undo /registry/persistentvolumeclaims/db/data --at "rev:$(<"$TMPDIR/moment")" --changed --yes)
-	out=$(store undo --namespace db --at "rev:$(<"$TMPDIR/moment")" --changed 2>&1)
+	out=$(store kube undo ns/db --at "rev:$(<"$TMPDIR/moment")" --changed 2>&1)
 	contains "$out" "would delete the volume $volume," "the preview"
 	if out=$(store "${undo[@]}" 2>&1); then fail "the undo has replaced the claim: $out"; fi
 	same "$(uid -n db pvc data)" "$claim" "the claim"

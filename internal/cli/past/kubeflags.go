@@ -1,0 +1,28 @@
+package past
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// SetKubeFlagsApart lists some flags at the end of the help, because most users have no Kubernetes.
+// Completions and man pages still have them.
+func SetKubeFlagsApart(cmd *cobra.Command, names ...string) {
+	usual := cmd.UsageFunc()
+	cmd.SetUsageFunc(func(c *cobra.Command) error {
+		var apart pflag.FlagSet
+		for _, name := range names {
+			flag := c.Flags().Lookup(name)
+			apart.AddFlag(new(*flag))
+			flag.Hidden = true
+			defer func() { flag.Hidden = false }()
+		}
+		if err := usual(c); err != nil {
+			return err
+		}
+		_, err := fmt.Fprint(c.OutOrStderr(), "\nFlags for Kubernetes:\n", apart.FlagUsages())
+		return err
+	})
+}
