@@ -25,7 +25,7 @@ import (
 )
 
 // streaming are the commands that run until somebody stops them.
-var streaming = []string{"watch", "lock", "elect", "make-mirror", "member browse"}
+var streaming = []string{"watch", "lock", "elect", "make-mirror", "browse"}
 
 // arguments makes a command reach the server. DIR is a new folder, and SERVER the endpoint.
 var arguments = map[string]string{
@@ -34,7 +34,7 @@ var arguments = map[string]string{
 	"lease keep-alive": "1 --once", "member add": "m2 --peer-urls http://SERVER",
 	"member remove": "m1", "member update": "m1 --peer-urls http://SERVER", "member promote": "m1",
 	"member replace": "m1 m2 --peer-urls http://SERVER --wait 1s", "member shrink": "--keep m1",
-	"member top": "--once", "snapshot save": "DIR/a.db", "snapshot keep": "DIR",
+	"top": "--once", "snapshot save": "DIR/a.db", "backup": "DIR",
 	"downgrade validate": "3.6", "downgrade enable": "3.6", "user add": "u:p", "user delete": "u",
 	"user get": "u --detail", "user passwd": "u --interactive=false", "user grant-role": "u r",
 	"user revoke-role": "u r", "role add": "r", "role delete": "r", "role get": "r",
@@ -140,7 +140,7 @@ func TestEachCommandEndsAtItsTimeout(t *testing.T) {
 				if o.calls <= answers {
 					break
 				}
-				if path == "snapshot keep" && answers > 0 { // a download may be silent for a minute
+				if path == "backup" && answers > 0 { // a download may be silent for a minute
 					require.LessOrEqual(t, o.waited, 2*time.Minute, o.stderr)
 					continue
 				}

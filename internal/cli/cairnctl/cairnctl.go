@@ -38,11 +38,10 @@ func AddCommands(s *etcdctl.Session) {
 	s.Add("", limitcmd.Command(shared))
 	s.Add("member", membercmd.Replace(s), membercmd.Shrink(s))
 	s.Add("", migrate.UpgradeCommand(shared), a.doctorCommand())
-	s.Add("member", a.memberStatus(), migrate.Command(shared))
-	s.Add("member", screens.Top(shared), screens.Browse(shared))
-	s.Add("snapshot", a.snapshotKeep())
 	// These exist only as "cairn NAME". In etcdctl, "lo" must remain short for "lock".
 	if len(s.Short) > 0 {
+		s.Add("", a.memberStatus(), screens.Top(shared), screens.Browse(shared), a.snapshotKeep())
+		s.Add("", etcdctl.Group("migrate", "", migrate.Command(shared)))
 		s.Add("", undo.Command(shared), past.HistoryCommand(shared), kubecmd.Command(shared))
 		s.Add("", dump.Command(shared), dump.LoadCommand(shared))
 		s.Add("", lockListing.command(a), serviceListing.command(a), a.listCommand())

@@ -12,8 +12,8 @@ import (
 func TestEveryCommandSaysWhyItCannotConnect(t *testing.T) {
 	dir := t.TempDir()
 	for _, line := range []string{
-		"get k", "member list", "member top", "endpoint status", "endpoint health",
-		"endpoint hashkv", "defrag", "move-leader 1", "snapshot keep " + dir,
+		"get k", "member list", "top", "endpoint status", "endpoint health",
+		"endpoint hashkv", "defrag", "move-leader 1", "backup " + dir,
 		"snapshot save --command-timeout 1s " + dir + "/f",
 		"undo a --at rev:1", "history a", "dump a", "load -",
 	} {
@@ -32,8 +32,8 @@ func TestEveryCommandSaysWhyItCannotConnect(t *testing.T) {
 
 func TestHelpNamesWhatTheUserTyped(t *testing.T) {
 	for name, short := range map[string]string{
-		"cairn doctor": "doctor", "cairn backup": "snapshot keep", "cairn top": "member top",
-		"cairn status": "member status", "cairn migrate cluster": "member migrate",
+		"cairn doctor": "doctor", "cairn backup": "backup", "cairn top": "top",
+		"cairn status": "status", "cairn migrate cluster": "migrate cluster",
 		"cairn put": "put", "cairn lease": "lease", "cairn undo": "undo",
 	} {
 		for _, flag := range []string{"--help", "--unknown"} {

@@ -49,7 +49,7 @@ type backups struct {
 func (a *app) snapshotKeep() *cobra.Command {
 	b := &backups{app: a, lineOf: datadir.LineOfBackup}
 	cmd := &cobra.Command{
-		Use:   "keep <directory>",
+		Use:   "backup <directory>",
 		Short: "Saves a snapshot in a directory, and deletes the oldest ones there",
 		Long: `Saves a snapshot as backup-TIME.db in a directory, checks it, and deletes the
 oldest backups there. If the cluster has gone back to older data or has begun

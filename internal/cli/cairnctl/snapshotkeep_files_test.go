@@ -43,8 +43,9 @@ func TestSnapshotKeepDeletesOnlyItsOwnOldFiles(t *testing.T) {
 func TestSnapshotKeepAsksNoFurtherEndpointAfterABackup(t *testing.T) {
 	s := fakekv.Start(t)
 	s.Blob = make([]byte, 2*512+32)
-	p, out, errs := program(t, s, "", "snapshot", "keep", t.TempDir(), "--keep", "1",
+	p, out, errs := program(t, s, "", t.TempDir(), "--keep", "1",
 		"--endpoints", s.Addr+","+ports.Free(t))
+	p.Short = []string{"backup"}
 	require.Zero(t, p.Run(), errs)
 	require.Contains(t, out.String(), "Backup saved at")
 }

@@ -81,7 +81,8 @@ func testSnapshotKeep(t *testing.T) {
 func TestSnapshotKeepEvery(t *testing.T) {
 	s := fakekv.Start(t)
 	s.Blob = make([]byte, 2*512+32)
-	p, out, errs := program(t, s, "", "snapshot", "keep", t.TempDir(), "--every", "1h")
+	p, out, errs := program(t, s, "", t.TempDir(), "--every", "1h")
+	p.Short = []string{"backup"}
 	var pauses []time.Duration
 	p.Sleep = func(_ context.Context, d time.Duration) error {
 		if pauses = append(pauses, d); len(pauses) == 3 {

@@ -29,7 +29,7 @@ one. The exit code is 1 if a member does not answer or cannot serve, or if the
 members are more than one cluster.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return etcdctl.BadArgs("member status takes no arguments")
+				return etcdctl.BadArgs("cairn status takes no arguments")
 			}
 			cfg, err := a.Configure(cmd, etcdctl.TextOrJSON)
 			if err != nil {

@@ -17,7 +17,7 @@ func TestAReportThatHangsEndsAtTheTimeout(t *testing.T) {
 	// With another status than 200, the command asks for a second page, which hangs, too.
 	for name, status := range map[string]int{"no header": 0, "half a report": http.StatusOK,
 		"half an error": http.StatusBadGateway, "no report": http.StatusNotFound} {
-		for _, command := range []string{"member status", "doctor"} {
+		for _, command := range []string{"status", "doctor"} {
 			t.Run(command+", "+name, func(t *testing.T) {
 				t.Parallel()
 				s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter,

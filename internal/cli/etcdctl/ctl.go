@@ -134,9 +134,6 @@ func (a *app) report(err error) int {
 	}
 	defer a.diagnoseAfter(err)
 	text := WithReason(a.client, err).Error()
-	if rest, ok := strings.CutPrefix(text, strings.Join(a.Short, " ")); ok && len(a.Short) > 1 {
-		text = a.Name + rest
-	}
 	if usage, ok := errors.AsType[*usageError](err); ok {
 		fmt.Fprint(a.Stderr, a.asCalled("Error: "+text+"\n"+usage.text))
 		return code

@@ -37,16 +37,16 @@ new endpoints:
     --new m4=http://10.0.0.4:2380 --new m5=http://10.0.0.5:2380 --new m6=http://10.0.0.6:2380`
 
 // migrateCommand guides through the move of all members from etcd to cairn.
-// Command returns "member migrate".
+// Command returns `cairn migrate cluster`.
 func Command(a *command.App) *cobra.Command {
 	m := &migration{app: a, poll: time.Second}
 	cmd := &cobra.Command{
-		Use:   "migrate",
+		Use:   "cluster",
 		Short: "Leads a running etcd cluster to cairn",
 		Long:  migrateHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return etcdctl.BadArgs("member migrate takes no arguments")
+				return etcdctl.BadArgs("cairn migrate cluster takes no arguments")
 			}
 			cfg, err := a.Configure(cmd, etcdctl.TextOnly)
 			if err != nil {

@@ -91,9 +91,9 @@ func TestTheCheckReadsTheFlagsOfEachEtcd(t *testing.T) {
 		urls = append(urls, s.URL)
 	}
 	var out strings.Builder
-	extend := func(s *etcdctl.Session) { s.Add("member", Command(&command.App{Session: s})) }
+	extend := func(s *etcdctl.Session) { s.Add("", Command(&command.App{Session: s})) }
 	p := etcdctl.Program{Extend: extend, Environ: []string{}, Stdout: &out, Stderr: &out,
-		Args: []string{"member", "migrate", "--check", "--endpoints", strings.Join(urls, ","),
+		Args: []string{"cluster", "--check", "--endpoints", strings.Join(urls, ","),
 			"--command-timeout", testtime.Patience.String()}}
 	require.Equal(t, 1, p.Run())
 	require.Contains(t, out.String(), "has --socket-reuse-port. cairn cannot share")

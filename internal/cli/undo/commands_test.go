@@ -16,6 +16,5 @@ var KubeCommand func(*command.App) *cobra.Command
 func commands(s *etcdctl.Session) {
 	a := &command.App{Session: s}
 	s.Add("", Command(a), past.HistoryCommand(a), dump.Command(a), dump.LoadCommand(a))
-	s.Add("", KubeCommand(a))
-	s.Add("member", screens.Top(a))
+	s.Add("", KubeCommand(a), screens.Top(a))
 }

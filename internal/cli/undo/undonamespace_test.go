@@ -119,8 +119,8 @@ Nothing was written.`)
 	m.Put(0, "/registry/secrets/shop/held", "k8s:enc:3")
 	require.Regexp(t, "(?s)Nothing to bring back.*Left alone: 1 object", m.OK(rest))
 	require.Regexp(t, `NAMESPACE .*\n shop +5 .*\n shop2 +1 .*\n other +1 .*\n all others +2 `,
-		m.OK("member top --namespaces --once"))
-	require.Contains(t, m.OK("member top --once"), " persistentvolumeclaims/ ")
+		m.OK("top --namespaces --once"))
+	require.Contains(t, m.OK("top --once"), " persistentvolumeclaims/ ")
 }
 
 func TestUndoOfANamespaceFromAnArchive(t *testing.T) {
