@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/cairn-kv/cairn/client/election"
 	"github.com/cairn-kv/cairn/client/lock"
@@ -16,26 +14,28 @@ import (
 	"github.com/cairn-kv/cairn/client/registry"
 )
 
-func TestRecipesReportAnEmptyNameAndATTLWithoutAUnit(t *testing.T) {
+func TestRecipesRefuseAnEmptyNameAndATTLWithoutAUnit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, c := startInMemory(t)
 		ctx, work := timeout(t), func(context.Context, *lock.Held) error { return nil }
-		core, logs := observer.New(zap.WarnLevel)
-		c.WithLogger(zap.New(core))
-		r, err := registry.Service{Client: c, Name: "a", TTL: 10}.Register(ctx,
-			registry.Instance{Addr: "a:1"})
-		require.NoError(t, err)
-		require.NoError(t, r.Close())
-		ended, end := context.WithCancel(ctx)
-		end()
-		require.ErrorIs(t, election.Election{Client: c}.Run(ended, work), context.Canceled)
-		for _, err := range (queue.Queue{Client: c}).Tasks(ended) {
-			require.ErrorIs(t, err, context.Canceled)
+		for want, f := range map[string]struct {
+			name string
+			ttl  time.Duration
+		}{"Name is empty": {}, "write 10 * time.Second": {"a", 10}} {
+			_, err := registry.Service{Client: c, Name: f.name, TTL: f.ttl}.Register(ctx,
+				registry.Instance{Addr: "a:1"})
+			q := queue.Queue{Client: c, Name: f.name, TTL: f.ttl}
+			all := []error{err, q.Add(ctx, "task"),
+				election.Election{Client: c, Name: f.name, TTL: f.ttl}.Run(ctx, work),
+				lock.Lock{Client: c, Name: f.name, TTL: f.ttl}.Do(ctx, work)}
+			for _, err := range q.Tasks(ctx) {
+				all = append(all, err)
+			}
+			require.Len(t, all, 5)
+			for _, err := range all {
+				require.ErrorContains(t, err, want)
+			}
 		}
-		require.NoError(t, lock.Lock{Client: c}.Do(ctx, work))
-		require.NoError(t, lock.Lock{Client: c, Name: "a", TTL: 10}.Do(ctx, work))
-		require.Equal(t, 2, logs.FilterMessageSnippet("write 10 * time.Second").Len())
-		require.Equal(t, 3, logs.FilterMessageSnippet("Name is empty").Len())
 		require.NoError(t, lock.Lock{Client: c, Name: "a", TTL: time.Second / 2}.Do(ctx, work))
 	})
 }

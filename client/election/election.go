@@ -34,7 +34,9 @@ type Election struct {
 func (e Election) Run(
 	ctx context.Context, lead func(ctx context.Context, h *lock.Held) error,
 ) error {
-	session.Warn(e.Client, "election", e.Name, e.TTL)
+	if err := session.Validate(e.Name, e.TTL); err != nil {
+		return fmt.Errorf("election %q: %w", e.Name, err)
+	}
 	for {
 		h, err := e.win(ctx)
 		switch {

@@ -65,7 +65,9 @@ func (l Lock) TryAcquire(ctx context.Context) (*Held, error) {
 func (l Lock) acquire(
 	ctx context.Context, lock func(*concurrency.Mutex, context.Context) error,
 ) (*Held, error) {
-	session.Warn(l.Client, "lock", l.Name, l.TTL)
+	if err := session.Validate(l.Name, l.TTL); err != nil {
+		return nil, fmt.Errorf("lock %q: %w", l.Name, err)
+	}
 	var m *concurrency.Mutex
 	s, err := session.For(ctx, l.Client, l.TTL, func(s *concurrency.Session) error {
 		m = concurrency.NewMutex(s, l.Name)

@@ -59,8 +59,18 @@ type Task struct {
 	ended   func() // tells the worker, once
 }
 
+func (q Queue) validate() error {
+	if err := session.Validate(q.Name, q.TTL); err != nil {
+		return fmt.Errorf("queue %q: %w", q.Name, err)
+	}
+	return nil
+}
+
 // Add adds a task.
 func (q Queue) Add(ctx context.Context, value string) error {
+	if err := q.validate(); err != nil {
+		return err
+	}
 	for {
 		key := fmt.Sprintf("%s/%d", q.Name, time.Now().UnixNano())
 		resp, err := q.Client.Txn(ctx).If(client.Compare(client.Version(key), "=", 0)).
@@ -79,7 +89,10 @@ func (q Queue) Add(ctx context.Context, value string) error {
 // loop goes on with a new lease.
 func (q Queue) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 	return func(yield func(*Task, error) bool) {
-		session.Warn(q.Client, "queue", q.Name, q.TTL)
+		if err := q.validate(); err != nil {
+			yield(nil, err)
+			return
+		}
 		for started := false; ; {
 			s, err := session.New(ctx, q.Client, q.TTL)
 			if err == nil {

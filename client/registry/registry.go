@@ -85,13 +85,12 @@ const (
 // An operator drains the instance with the key NAME/ADDRESS/drained. While that key exists, the
 // instance is not announced, also after a restart of the process.
 func (s Service) Register(ctx context.Context, in Instance) (*Registration, error) {
-	session.Warn(s.Client, "service", s.Name, s.TTL)
-	var err error
+	err := session.Validate(s.Name, s.TTL)
+	if err != nil {
+		return nil, fmt.Errorf("service %q: %w", s.Name, err)
+	}
 	if in.Addr, err = reachableAddr(ctx, s.Client, in.Addr); err != nil {
 		return nil, err
-	}
-	if s.Name == "" {
-		return nil, errors.New("invalid target")
 	}
 	value, err := keylayout.EndpointValue(in.Addr, in.Metadata)
 	if err != nil {

@@ -21,9 +21,9 @@ const (
 	endWithin = 5 * time.Second
 )
 
-// validate checks the fields Name and TTL of a lock, an election, a queue or a service. etcd's
+// Validate checks the fields Name and TTL of a lock, an election, a queue or a service. etcd's
 // client takes a TTL in seconds, so people write a bare number, which means nanoseconds here.
-func validate(name string, life time.Duration) error {
+func Validate(name string, life time.Duration) error {
 	switch {
 	case name == "":
 		return errors.New("the field Name is empty: give it a name")
@@ -31,14 +31,6 @@ func validate(name string, life time.Duration) error {
 		return fmt.Errorf("the field TTL is %v: for seconds, write %d * time.Second", life, life)
 	}
 	return nil
-}
-
-// Warn logs the error of validate. Programs for earlier releases work with such fields, so they
-// must go on.
-func Warn(c *client.Client, kind, name string, life time.Duration) {
-	if err := validate(name, life); err != nil {
-		c.GetLogger().Sugar().Warnw(err.Error(), kind, name)
-	}
 }
 
 // Life returns the TTL of a session for the field TTL.
