@@ -104,7 +104,8 @@ func TestARollingUpgradeFromAnOlderReleaseIsRefused(t *testing.T) {
 			return strings.Contains(m.Printed(), step)
 		})
 		for _, other := range others {
-			c.succeed(other, allWrites...)
+			// 0.1.0 changes no limit while a member is away.
+			c.succeed(other, v3Write, goWrite, v2Write)
 		}
 		out, err := exec.Command(process.Binary, "put", "k", "v", "--command-timeout", "2s",
 			"--endpoints", m.URL()).CombinedOutput()
