@@ -54,11 +54,11 @@ func NoteWatchStream(ctx context.Context) {
 // LogsInForEachStream reports whether the client is known to answer the end of a watch stream with
 // a login and a new stream, as etcd's Go client does if it has a password.
 func LogsInForEachStream(ctx context.Context) bool {
-	call := rpc.CallOf(ctx)
+	call, from := rpc.CallOf(ctx), ClientOf(ctx)
 	switch {
-	case len(rpc.Metadata(ctx, "client-api-version")) == 0:
+	case !from.IsGo:
 		return false // other libraries may give up their watches
-	case call == nil || ViaHTTPProxy(ctx):
+	case call == nil || from.ViaProxy:
 		return false // the end of the stream may not reach the client
 	case !token.IsRenewed(tokenOf(ctx)):
 		return false // the library logs in at its start, so the login for a stream is a later one

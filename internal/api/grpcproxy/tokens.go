@@ -13,8 +13,6 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/api/rpc"
-	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
@@ -132,7 +130,7 @@ func (w *watcher) tryOtherUpstream() bool {
 // with a new token. It follows the rules of a member. compacted is 0 if the member has not told it.
 // Only the goroutine that sends calls it.
 func (s *watchStream) mayLogInAgain(compacted int64) bool {
-	isCairn := len(rpc.Metadata(s.ctx, wire.HidesProgressKey)) > 0
+	isCairn := access.ClientOf(s.ctx).HidesProgress
 	if !s.admitted || isCairn {
 		return false // a login would not help, or the client logs in after the refusal
 	}

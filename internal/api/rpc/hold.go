@@ -22,9 +22,6 @@ func (s *Server) Release() {
 	}
 }
 
-// IsEarly reports whether the client of this call has sent refusal.EarlySetting.
-func (c *Call) IsEarly() bool {
-	c.conn.mu.Lock()
-	defer c.conn.mu.Unlock()
-	return c.conn.early
-}
+// IsEarly reports whether the client of this call has sent refusal.EarlySetting. It takes no lock,
+// because the round of a replica may ask who a client is.
+func (c *Call) IsEarly() bool { return c.conn.early.Load() }

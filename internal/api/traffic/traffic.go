@@ -12,7 +12,10 @@
 // matter: see docs/decisions/0037.
 package traffic
 
-import "github.com/cairn-kv/cairn/internal/wire/methods"
+import (
+	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
+)
 
 // Member is what a member knows of itself.
 type Member struct {
@@ -41,21 +44,6 @@ func (m Member) Obstacle() string {
 	return ""
 }
 
-// Client is what a member knows of the sender of a call that has not waited for the handshake.
-type Client uint8
-
-// The kinds of clients.
-const (
-	// Direct has sent its call at once, as tonic does. It has no other member, or would not use it.
-	Direct Client = iota
-	// Proxied has a proxy in between, which may have other members.
-	Proxied
-	// Retrying is a Go client behind a proxy. Its next attempt may reach another member.
-	Retrying
-	// LastResort is cairn's client, which has asked for the handshake.
-	LastResort
-)
-
 // Verdict is what a member does with a call.
 type Verdict uint8
 
@@ -69,7 +57,7 @@ const (
 )
 
 // Decide returns the verdict on a call that the given states of a member serve.
-func Decide(m Member, servedBy methods.States, from Client) Verdict {
+func Decide(m Member, servedBy methods.States, from wire.Client) Verdict {
 	if m.Obstacle() == "" {
 		if m.Learner && !servedBy.Has(methods.Learner) {
 			return RefuseAsLearner // an operator has chosen this learner
@@ -80,15 +68,17 @@ func Decide(m Member, servedBy methods.States, from Client) Verdict {
 		return Serve // diagnosis is about this very member
 	}
 
-	switch from {
-	case LastResort:
+	switch {
+	case from.ViaGateway:
+		return Wait // the header of a proxy is that of the member's own gateway
+	case from.IsEarly:
 		return decideLastResort(m, servedBy)
-	case Retrying:
-		return Redirect
-	case Proxied:
-		return Refuse
+	case from.IsGo:
+		return Redirect // it is behind a proxy, and its next attempt may reach another member
+	case from.ViaProxy:
+		return Refuse // the proxy may have other members
 	}
-	return Wait
+	return Wait // it has sent its call at once, as tonic does, and would use no other member
 }
 
 // decideLastResort gives a client without another member what this one has, or the reason.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
@@ -22,10 +23,12 @@ func TestDecide(t *testing.T) {
 		empty       = Member{Gate: "no quorum"}
 		unprotected = Member{HasData: true, Gate: "no password", Unprotected: true}
 	)
-	type byClient = [4]Verdict // Direct, Proxied, Retrying, LastResort
-	all := func(v Verdict) byClient { return byClient{v, v, v, v} }
-	nobody := byClient{Wait, Refuse, Redirect, Refuse}
-	lastResort := byClient{Wait, Refuse, Redirect, Serve}
+	clients := [...]wire.Client{{}, {ViaGateway: true, ViaProxy: true}, {ViaProxy: true},
+		{IsGo: true, ViaProxy: true}, {IsGo: true, IsEarly: true}}
+	type byClient = [len(clients)]Verdict
+	all := func(v Verdict) byClient { return byClient{v, v, v, v, v} }
+	nobody := byClient{Wait, Wait, Refuse, Redirect, Refuse}
+	lastResort := byClient{Wait, Wait, Refuse, Redirect, Serve}
 
 	for name, c := range map[string]struct {
 		member   Member
@@ -48,8 +51,8 @@ func TestDecide(t *testing.T) {
 		"the status before a password": {unprotected, status, all(Serve)},
 	} {
 		var got byClient
-		for from := range got {
-			got[from] = Decide(c.member, c.servedBy, Client(from))
+		for i, from := range clients {
+			got[i] = Decide(c.member, c.servedBy, from)
 		}
 		assert.Equal(t, c.want, got, name)
 	}

@@ -136,7 +136,7 @@ func (s *service) login(
 func (s *authServer) checkPassword(ctx context.Context, v *auth.View,
 	q *pb.AuthenticateRequest) error {
 	err := s.cfg.Users.CheckPassword(ctx, v, q.Name, q.Password)
-	if err == wire.OverloadLogins && retries(ctx) {
+	if err == wire.OverloadLogins && access.ClientOf(ctx).IsGo {
 		return wire.ErrNoConnection // any other error would end the watches of a Go client
 	}
 	return err

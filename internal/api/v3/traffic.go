@@ -8,7 +8,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/api/traffic"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -39,32 +38,15 @@ func (s *service) trafficFacts() traffic.Member {
 	return facts
 }
 
-// clientOf returns the kind of the client of a call.
-func clientOf(ctx context.Context) traffic.Client {
-	call := rpc.CallOf(ctx)
-	_, isJSON := access.Source(ctx)
-	switch {
-	case isJSON:
-		return traffic.Direct // the member's own gateway has added X-Forwarded-For
-	case call != nil && call.IsEarly():
-		return traffic.LastResort
-	case retries(ctx):
-		return traffic.Retrying
-	case viaHTTPProxy(ctx):
-		return traffic.Proxied
-	}
-	return traffic.Direct
-}
-
 // decideTraffic returns the verdict on a call, and the obstacle that a refusal names.
 func (s *service) decideTraffic(
 	ctx context.Context, servedBy methods.States,
 ) (_ traffic.Verdict, obstacle string) {
 	facts := s.trafficFacts()
 	obstacle = facts.Obstacle()
-	var from traffic.Client
+	var from wire.Client
 	if obstacle != "" { // otherwise the client makes no difference, and each call comes here
-		from = clientOf(ctx)
+		from = access.ClientOf(ctx)
 	}
 	return traffic.Decide(facts, servedBy, from), obstacle
 }
