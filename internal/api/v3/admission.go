@@ -94,22 +94,17 @@ func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics
 		return wire.ErrCorrupt
 	}
 	version := "unknown"
-	if vs := rpc.Metadata(ctx, "client-api-version"); len(vs) > 0 {
+	if vs := rpc.Metadata(ctx, wire.ClientVersionKey); len(vs) > 0 {
 		version = vs[0]
 		if !utf8.ValidString(version) {
 			return wire.ErrInvalidClientAPIVersion
 		}
 	}
 	g.cfg.Metrics.client(m.unary, version).Inc()
-	if needsLeader(ctx) && g.lacksLeader(ctx, method) {
+	if access.NeedsLeader(ctx) && g.lacksLeader(ctx, method) {
 		return wire.ErrNoLeader
 	}
 	return nil
-}
-
-func needsLeader(ctx context.Context) bool {
-	vs := rpc.Metadata(ctx, "hasleader")
-	return len(vs) > 0 && vs[0] == "true"
 }
 
 // checkCaller returns an error if the caller does not have the permission that the table of

@@ -30,17 +30,12 @@ type interceptor struct {
 	// lock.
 	open *calls
 	// busy is the number of unary calls that are being handled.
-	busy        atomic.Int64
-	listings    chan struct{} // has an element for each running call of list
-	anonymous   streamCounts  // streams of callers without a user
-	refused     refusedCalls  // calls that were sent to other members
-	reconnected refusedCalls  // see askToReconnect
-	tokens      refusedCalls  // see hasNewToken
-	keptAway    refusedCalls  // hosts; see keepAway
-	resets      refusedCalls  // see handleOrReset
-	drawsCalls  chan struct{} // see Server.DrawsCalls
-	movable     *movableStreams
-	slow        slowCalls
+	busy       atomic.Int64
+	listings   chan struct{} // has an element for each running call of list
+	anonymous  streamCounts  // streams of callers without a user
+	redirects  *Redirector
+	drawsCalls chan struct{} // see Server.DrawsCalls
+	slow       slowCalls
 }
 
 // unaryLater is unary, but it may return an rpc.Later.
@@ -101,7 +96,7 @@ func (g *interceptor) begin(ctx context.Context, req any, info *grpc.UnaryServer
 		ctx = access.NewCall(ctx)
 	}
 	resp, err := g.handleOrRedirect(ctx, &call, handler)
-	err = g.leadPastLearner(ctx, info.FullMethod, err)
+	err = g.leadPastLearner(ctx, info.FullMethod, m, err)
 	if w, ok := resp.(*pendingWrite); ok {
 		w.call = call
 		return w, nil
@@ -148,7 +143,7 @@ func (c *unaryCall) end(resp any, err error) (any, error) {
 		resp = nil
 		g.cfg.Metrics.Overloads.Count(err)
 		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
-			g.afterTimeout(c.ctx)
+			g.redirects.AfterTimeout(c.ctx, access.ClientOf(c.ctx))
 		}
 	}
 	code := rpc.CodeOf(c.ctx, err)
@@ -188,11 +183,12 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 	if g.cfg.Audit != nil {
 		a = g.beginRecord(call, info.FullMethod)
 	}
-	err := g.redirectStream(call, info.FullMethod)
+	described := describeCall(ctx, info.FullMethod, m)
+	err := g.redirects.AdmitStream(call, described)
 	if err == nil {
 		err = g.admit(call, info.FullMethod, m)
 	}
-	err = g.leadPastLearner(call, info.FullMethod, err)
+	err = g.leadPastLearner(call, info.FullMethod, m, err)
 	if err == nil {
 		err = g.access.Check(call, m.row.Permission)
 	}
@@ -204,14 +200,14 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 		}
 	}
 	if err == nil {
-		err = g.runMovable(call, info.FullMethod, func(ctx context.Context) error {
+		err = g.runMovable(call, described, func(ctx context.Context) error {
 			counted := &countedStream{ServerStream: st, m: m, ctx: ctx, audited: a}
 			if info.IsClientStream {
 				counted.call = call
 			} else {
 				counted.waits = g
 			}
-			if _, gateway := access.Source(ctx); gateway {
+			if described.From.ViaGateway {
 				return handler(srv, gatewayStream{counted, g.service})
 			}
 			return handler(srv, counted)
@@ -243,7 +239,7 @@ func (g *interceptor) callThatWaits(ctx context.Context, req any, handler grpc.U
 // when the cluster has lost its leader and withLeader is set.
 func (g *interceptor) runEndable(ctx context.Context, withLeader bool,
 	run func(context.Context) error) error {
-	if c := connectionOf(ctx); c != nil {
+	if c := access.ConnectionOf(ctx); c != nil {
 		c.Busy(1) // a connection without calls may be closed for a new one
 		defer c.Busy(-1)
 	}

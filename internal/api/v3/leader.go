@@ -4,17 +4,16 @@ import (
 	"context"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
-// These times are in election timeouts, from the beginning of a fault. An etcd takes one or two of
-// them to notice that its leader has gone. Then it looks once in each, and after the third look it
-// ends the streams that require a leader.
-const (
-	etcdWaitsAtLeast = 3
-	etcdWaitsUsually = 4
-)
+// etcdWaitsUsually is in election timeouts, from the beginning of a fault. An etcd takes one or two
+// of them to notice that its leader has gone. Then it looks once in each, and after the third look
+// it ends the streams that require a leader.
+const etcdWaitsUsually = 4
 
 // followLeader decides when the streams that require a leader end: open ones, and those that their
 // clients open again after a move. It runs until the server stops.
@@ -52,7 +51,7 @@ func (g *interceptor) leaderIsOverdue() bool { return g.longOutage.Load() && g.L
 
 // lacksLeader reports whether a new call that requires a leader fails.
 func (g *interceptor) lacksLeader(ctx context.Context, method string) bool {
-	if kind, _ := streamKindOf(ctx, method); kind.resumes {
+	if methods.Of(method).Redirect == methods.Moves && access.ClientOf(ctx).ResumesStreams() {
 		return g.leaderIsOverdue() // it may be an old stream that this member has moved in vain
 	}
 	return !g.awaitLeader(ctx)

@@ -3,13 +3,11 @@ package v3
 import (
 	"context"
 	"errors"
-	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -20,18 +18,18 @@ var errLearnerUnavailable = status.Error(codes.Unavailable,
 // leadPastLearner gives the refusal of a learner the code with which a Go client tries another
 // member. The client of 3.5 knows only the code of its own release. Later ones need that code for a
 // watch. If that watch keeps coming back, it has no other endpoint, and ends.
-func (g *interceptor) leadPastLearner(ctx context.Context, method string, err error) error {
-	switch {
-	case !errors.Is(err, wire.ErrNotSupportedForLearner), !retries(ctx):
-		return err
-	case slices.Contains(rpc.Metadata(ctx, "client-api-version"), "3.5"):
-		return errLearnerUnavailable
-	case method != pb.Watch_Watch_FullMethodName:
+func (g *interceptor) leadPastLearner(
+	ctx context.Context, method string, m *methodMetrics, err error,
+) error {
+	if !errors.Is(err, wire.ErrNotSupportedForLearner) {
 		return err
 	}
-
-	hasNoOther := g.hasComeBack(ctx, callKey{host: hostOf(ctx), method: method})
-	if hasNoOther {
+	switch c := describeCall(ctx, method, m); {
+	case !c.From.IsGo:
+		return err
+	case c.From.IsGo35:
+		return errLearnerUnavailable
+	case method != pb.Watch_Watch_FullMethodName, g.redirects.HasComeBack(ctx, c):
 		return err
 	}
 	return errLearnerUnavailable

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
@@ -16,7 +17,7 @@ import (
 // partsCall is what the interceptor knows of such a call, beyond what a unary call has.
 type partsCall struct {
 	sending time.Duration // spent in SendMsg, which waits for the client
-	reset   bool          // the call ends with a reset of its stream: see handleOrReset
+	reset   bool          // the call ends with a reset of its stream: see package redirect
 }
 
 type partsKey struct{}
@@ -31,7 +32,7 @@ func (g *interceptor) parts(srv any, st grpc.ServerStream, method string,
 	if err := st.RecvMsg(request); err != nil {
 		return err
 	}
-	if c := connectionOf(st.Context()); c != nil {
+	if c := access.ConnectionOf(st.Context()); c != nil {
 		c.Busy(1) // a connection without calls may be closed for a new one
 		defer c.Busy(-1)
 	}

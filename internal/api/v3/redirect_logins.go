@@ -21,42 +21,42 @@ const stayAway = time.Second
 const tokenNew, tokenOld = 1, 2
 
 func tokenKey(ctx context.Context) callKey {
-	return callKey{host: hostOf(ctx), request: access.TokenHash(ctx, requestSeed)}
+	return callKey{host: access.HostOf(ctx), request: access.TokenHash(ctx, requestSeed)}
 }
 
 // hasNewToken reports whether the client of a refused keep-alive stream has probably just logged
 // in, and so has another endpoint. A client that keeps its token may have none, and a delay would
 // only hold up its other calls. A token stays new for stayAway, because all logins of one user
 // within a second get the same JWT.
-func (g *interceptor) hasNewToken(ctx context.Context) bool {
+func (r *Redirector) hasNewToken(ctx context.Context) bool {
 	key := tokenKey(ctx)
-	switch seen := g.tokens.get(key); {
+	switch seen := r.tokens.get(key); {
 	case seen.count == 0:
-		g.tokens.set(key, tokenNew)
+		r.tokens.set(key, tokenNew)
 	case seen.count == tokenOld || time.Since(seen.last) >= stayAway:
-		g.tokens.set(key, tokenOld)
+		r.tokens.set(key, tokenOld)
 		return false
 	}
 	return true
 }
 
 // keepAway makes the client of a refused stream open its next one on another member.
-func (g *interceptor) keepAway(ctx context.Context) {
+func (r *Redirector) keepAway(ctx context.Context) {
 	if call := rpc.CallOf(ctx); call != nil {
-		g.keptAway.set(callKey{host: hostOf(ctx)}, 1)
+		r.keptAway.set(callKey{host: access.HostOf(ctx)}, 1)
 		call.DrainIfOlder(0)
 	}
 }
 
-// delayReturn delays a new connection of a host that keepAway has just sent away. The delay ends at
+// DelayReturn delays a new connection of a host that keepAway has just sent away. The delay ends at
 // once if the member keeps its clients again.
-func (g *interceptor) delayReturn(from net.Addr) {
-	h, changed := g.cfg.Health.Health()
+func (r *Redirector) DelayReturn(from net.Addr) {
+	h, changed := r.self.Health()
 	if !h.Sick() {
 		return
 	}
-	until := g.keptAway.get(callKey{host: address.Host(from.String())}).last.Add(stayAway)
+	until := r.keptAway.get(callKey{host: address.Host(from.String())}).last.Add(stayAway)
 	for h.Sick() && h.Redirects() && await(context.Background(), changed, time.Until(until)) {
-		h, changed = g.cfg.Health.Health()
+		h, changed = r.self.Health()
 	}
 }

@@ -2,14 +2,11 @@ package v3
 
 import (
 	"context"
-	"math"
 	"time"
 
-	"google.golang.org/grpc"
-
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/internal/wire/methods"
 )
 
 // etcd's client never repeats a RangeStream. But gRPC repeats each call once if the server resets
@@ -22,72 +19,71 @@ const forgetResets = 3 * stayAway
 // lastAttempt is the part of a deadline that a waiting call keeps for its second attempt.
 const lastAttempt = time.Second
 
-// redirectOf returns how a sick member sends a call of a method away. cairn's client repeats a
-// response in parts as often as any other read, and says so.
-func redirectOf(ctx context.Context, m methods.Method) methods.Redirect {
-	if m.Redirect == methods.Resets && len(rpc.Metadata(ctx, wire.RepeatsPartsKey)) > 0 {
-		return methods.OneStep
+// parts is Unary for such a call. Each refusal comes before the first part.
+func (r *Redirector) parts(
+	ctx context.Context, c Call, key callKey, handle Handler,
+) (reset bool, _ error) {
+	if r.wasReset(ctx, key) {
+		c.Refusals = 1
 	}
-	return m.Redirect
+	spare := spareTime(ctx)
+
+	for waited := false; ; waited = true {
+		h, changed := r.self.Health()
+		verdict := r.decide(ctx, h, c)
+		switch verdict {
+		case Serve:
+			return false, handle(ctx)
+		case Keep:
+			err := handle(ctx)
+			// Without a deadline, this may be another call with the same request, which still has
+			// its second attempt.
+			return key.deadline == 0 && err == wire.ErrTimeout, err
+		}
+		err := attempt(wire.WithCaller(ctx, wire.CallerRetries), verdict, h, handle)
+		if !wire.IsRefusal(err) {
+			return false, err
+		}
+
+		leaves, hold := decideReset(r.state(h), c.From, spare())
+		if leaves {
+			r.keepAway(ctx)
+		}
+		var again bool
+		switch {
+		case !leaves:
+			again = await(ctx, changed, r.self.RequestTimeout())
+		case hold > 0:
+			await(ctx, changed, hold)
+			again = ctx.Err() == nil
+		default:
+			r.prepareReset(ctx, key, waited)
+			return true, err
+		}
+		if !again {
+			return false, handle(ctx)
+		}
+	}
 }
 
-// handleOrReset is handleOrRedirect for other clients. Each refusal comes before the first part.
-func (g *interceptor) handleOrReset(ctx context.Context, c *unaryCall,
-	handler grpc.UnaryHandler) (any, error) {
-	// A proxy would make an error of the reset.
-	if !retries(c.ctx) || viaHTTPProxy(c.ctx) || connectionOf(c.ctx) == nil {
-		return g.handle(ctx, c, handler)
+// spareTime returns a function that tells how long a call can still wait without losing its second
+// attempt. A call that begins with less time has no such attempt, or is that attempt.
+func spareTime(ctx context.Context) func() time.Duration {
+	deadline, ok := ctx.Deadline()
+	if !ok || time.Until(deadline) <= lastAttempt {
+		return func() time.Duration { return forever }
 	}
-	key := keyOf(ctx, c.info.FullMethod, c.req)
-	if g.wasReset(ctx, key) {
-		resp, err := g.handle(ctx, c, handler)
-		// Without a deadline, this may be another call with the same request, which still has its
-		// second attempt.
-		partsIn(ctx).reset = key.deadline == 0 && err == wire.ErrTimeout
-		return resp, err
-	}
+	return func() time.Duration { return time.Until(deadline) - lastAttempt }
+}
 
-	deadline, hasDeadline := ctx.Deadline()
-	if !hasDeadline || time.Until(deadline) <= lastAttempt {
-		deadline = time.Time{} // there is no time for another attempt, or this is that attempt
+// prepareReset remembers a call, and the connection that it has to leave.
+func (r *Redirector) prepareReset(ctx context.Context, key callKey, waited bool) {
+	if waited {
+		drainSuccessors(ctx)
 	}
-	for waited := false; ; waited = true {
-		h, changed := g.cfg.Health.Health()
-		if h.Stage == wire.StageRecovering {
-			return g.handle(ctx, c, handler) // the member serves, so the attempt is saved
-		}
-		resp, err := g.tryWhileSick(wire.WithCaller(ctx, wire.CallerRetries), c, handler, h)
-		if !wire.IsRefusal(err) {
-			return resp, err
-		}
-		// An election must not cost the second attempt: the next member might refuse it, too.
-		starts := g.trafficFacts().Obstacle() != ""
-		leaves := starts || (h.Stage >= wire.StageLasting && h.Redirects())
-		if !leaves {
-			if !await(ctx, changed, g.RequestTimeout()) {
-				return g.handle(ctx, c, handler)
-			}
-			continue
-		}
-
-		g.keepAway(ctx)
-		var hold time.Duration
-		if !starts && h.Cause == wire.CauseNoQuorum && !needsLeader(ctx) {
-			hold = g.holdBeforeReset(deadline)
-		}
-		if hold <= 0 {
-			if waited {
-				drainSuccessors(ctx)
-			}
-			g.noteReset(ctx, key)
-			partsIn(ctx).reset = true
-			return nil, err
-		}
-		await(ctx, changed, hold)
-		if ctx.Err() != nil {
-			return g.handle(ctx, c, handler)
-		}
-	}
+	r.resets.set(key, 1)
+	key.connection = access.ConnectionOf(ctx)
+	r.resets.set(key, 1)
 }
 
 // drainSuccessors ends the connection that the client may have opened while its call has waited.
@@ -98,57 +94,23 @@ func drainSuccessors(ctx context.Context) {
 	if call == nil {
 		return
 	}
-	call.DrainSuccessors(goClientKey)
-	for again := true; again && ctx.Err() == nil; again = call.DrainSuccessors(goClientKey) {
-		time.Sleep(progressWithin)
+	drain := func() bool { return call.DrainSuccessors(wire.ClientVersionKey) }
+	drain()
+	for again := true; again && ctx.Err() == nil; again = drain() {
+		time.Sleep(ProgressWithin)
 	}
-}
-
-// holdBeforeReset returns how long a call still waits for a quorum. A member that hears no other
-// one cannot know whether they are better off. If they are not, the second attempt is reset, too,
-// and the call fails in an outage that it could outwait. So calls wait until the outage has lasted
-// for a request timeout. Only a deadline ends that sooner, if it is not zero.
-func (g *interceptor) holdBeforeReset(deadline time.Time) time.Duration {
-	hold := g.RequestTimeout()
-	if age := g.movable.sickFor(); age != math.MaxInt64 { // otherwise it has only just begun
-		hold -= age
-	}
-	if !deadline.IsZero() {
-		hold = min(hold, time.Until(deadline)-lastAttempt)
-	}
-	return hold
-}
-
-// awaitLogin waits for a login that this member has not applied, and returns a refusal if the
-// member falls sick meanwhile. Otherwise the token would count as invalid. After that error, etcd's
-// client logs in again for a Range, but not for a stream.
-func (g *interceptor) awaitLogin(ctx context.Context) error {
-	if CallerOf(ctx) != wire.CallerRetries || !g.missesLogin(ctx) {
-		return nil
-	}
-	if err := g.Read(ctx); wire.IsRefusal(err) {
-		return err
-	}
-	return nil
-}
-
-// noteReset remembers a call, and the connection that it has to leave.
-func (g *interceptor) noteReset(ctx context.Context, key callKey) {
-	g.resets.set(key, 1)
-	key.connection = connectionOf(ctx)
-	g.resets.set(key, 1)
 }
 
 // wasReset reports whether a call is probably the second attempt of one that this member has reset.
 // That attempt comes on another connection. The delays of the network can move its deadline into a
 // neighbouring interval.
-func (g *interceptor) wasReset(ctx context.Context, key callKey) bool {
+func (r *Redirector) wasReset(ctx context.Context, key callKey) bool {
 	for _, shift := range []int64{0, -1, 1} {
 		anywhere := key
 		anywhere.deadline += shift
 		here := anywhere
-		here.connection = connectionOf(ctx)
-		if g.resets.get(anywhere).count > 0 && g.resets.get(here).count == 0 {
+		here.connection = access.ConnectionOf(ctx)
+		if r.resets.get(anywhere).count > 0 && r.resets.get(here).count == 0 {
 			return true
 		}
 	}

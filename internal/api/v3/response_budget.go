@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -43,7 +42,7 @@ type responseBudget struct {
 
 // waiter is a call that waits for a reservation.
 type waiter struct {
-	conn connection // nil for the gateway
+	conn access.Connection // nil for the gateway
 	fail context.CancelCauseFunc
 	// warned is set if conn has lost a stream meanwhile. If this call is slow as well, all warned
 	// calls of conn fail. Otherwise each of them would hold up all others for memory.Grace.
@@ -74,8 +73,8 @@ func (b *responseBudget) cost(ctx context.Context, n int64) int64 {
 
 func (b *responseBudget) newReservation(ctx context.Context) *reservation {
 	_, gateway := access.Source(ctx)
-	return &reservation{Grant: b.NewGrant(hostOf(ctx), nil), budget: b, gateway: gateway,
-		waiter: waiter{conn: connectionOf(ctx)}}
+	return &reservation{Grant: b.NewGrant(access.HostOf(ctx), nil), budget: b, gateway: gateway,
+		waiter: waiter{conn: access.ConnectionOf(ctx)}}
 }
 
 // giveToCall is the last step of a new reservation.
@@ -153,20 +152,6 @@ func (r *reservation) abort() bool {
 	r.budget.mu.Unlock()
 	r.owner.Abort(errSlowClient)
 	return true
-}
-
-// connectionOf returns the connection of a call, or nil if it has none of its own.
-func connectionOf(ctx context.Context) (c connection) {
-	if p, ok := peer.FromContext(ctx); ok {
-		c, _ = p.Addr.(connection)
-	}
-	return c
-}
-
-// connection is implemented by the address of a client.
-type connection interface {
-	// Busy adds to the number of calls on the connection that have no limit in time.
-	Busy(more int)
 }
 
 // beginSending is called when the client can begin to read a response that holds n bytes.

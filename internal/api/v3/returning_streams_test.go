@@ -48,7 +48,7 @@ func TestAWatchThatKeepsComingBackStaysForARequestTimeout(t *testing.T) {
 			_, err = w.Recv()
 			return w, err
 		}
-		for range stayAfter {
+		for range StayAfter {
 			_, err := open()
 			require.True(t, wire.IsRefusal(err), err)
 		}
@@ -67,13 +67,13 @@ func TestAWatchThatKeepsComingBackStaysForARequestTimeout(t *testing.T) {
 func TestAMemberWithoutAQuorumNeverAdmitsAKeepAliveStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leases := pb.NewLeaseClient(rpc.Local{Server: isolatedServer(t).Server})
-		for range 3 * stayAfter {
+		for range 3 * StayAfter {
 			began := time.Now()
 			k, err := leases.LeaseKeepAlive(callOfGoClient(t))
 			require.NoError(t, err)
 			_, err = k.Recv()
 			require.True(t, wire.IsRefusal(err), err)
-			require.LessOrEqual(t, time.Since(began), clientPause)
+			require.LessOrEqual(t, time.Since(began), ClientPause)
 		}
 	})
 }

@@ -118,14 +118,9 @@ func New(b Backend, cfg Config) *Server {
 		},
 	}
 	s.interceptor = &interceptor{service: c, leads: newCalls(), open: newCalls(),
-		refused:     refusedCalls{forget: forgetCall},
-		movable:     &movableStreams{open: map[*movableStream]struct{}{}},
-		reconnected: refusedCalls{forget: forgetReconnects},
-		tokens:      refusedCalls{forget: forgetReconnects},
-		keptAway:    refusedCalls{forget: stayAway},
-		resets:      refusedCalls{forget: forgetResets},
-		drawsCalls:  make(chan struct{}),
-		listings:    make(chan struct{}, cfg.Memory.Listings())}
+		drawsCalls: make(chan struct{}),
+		listings:   make(chan struct{}, cfg.Memory.Listings())}
+	s.interceptor.redirects = NewRedirector(redirectSelf{s.interceptor})
 	s.Server = newTransport(&cfg, s.interceptor)
 	if cfg.Waiting != nil {
 		s.Hold()

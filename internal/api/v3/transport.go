@@ -22,7 +22,7 @@ func (c Connections) RPC(maxMessageBytes int) rpc.Config {
 func newTransport(cfg *Config, g *interceptor) *rpc.Server {
 	c := cfg.Connections.RPC(cfg.MaxRequestBytes + OverheadBytes)
 	c.Codec, c.Memory, c.Logger = codec{cfg.Metrics}, cfg.Pools, cfg.Logger
-	c.Unary, c.Stream, c.Accepted = g.unaryLater, g.stream, g.delayReturn
+	c.Unary, c.Stream, c.Accepted = g.unaryLater, g.stream, g.redirects.DelayReturn
 	c.HasParts = hasParts
 	if cfg.Tracer != nil {
 		c.Unary = g.unary

@@ -39,7 +39,8 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 	out := &watchSender{st: st, metrics: s.cfg.Metrics, bundles: rpc.TakesBundles(st)}
 	interval := s.cfg.ProgressInterval
 	maxResponse, limit := int64(0), s.cfg.Memory
-	if _, gateway := access.Source(ctx); gateway {
+	from := access.ClientOf(ctx)
+	if from.ViaGateway {
 		maxResponse, limit = maxGatewayEvents, limit/jsonFactor
 	}
 	w := s.history.Hub().NewStream(watch.Config{
@@ -48,7 +49,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		// so that streams do not all send at the same time
 		ProgressInterval: interval + rand.N(interval/10+1),
 		FragmentBytes:    s.cfg.MaxRequestBytes + OverheadBytes,
-		HidesProgress:    len(rpc.Metadata(ctx, wire.HidesProgressKey)) > 0,
+		HidesProgress:    from.HidesProgress,
 		Label:            s.access.CallerOf(ctx),
 		Send:             out.send, Flush: out.flush,
 		MaxResponse: maxResponse,
@@ -59,7 +60,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		},
 	})
 	out.permit = s.access.NewPermit(ctx, w.Ranges, cancel)
-	movableIn(ctx).watch.Store(w)
+	StreamIn(ctx).SetWatch(w)
 	failed := make(chan error, 1)
 	go func() {
 		if err := s.receive(st, w, out.permit); err != nil {
@@ -179,7 +180,8 @@ func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream, permit *acc
 // error ends a watch of etcd's client for good, while the client resumes it after a refusal.
 func (s *watchServer) admit(ctx context.Context, permit *access.Permit, r wire.Range) error {
 	err := permit.Admit(r)
-	if err != wire.ErrInvalidAuthToken || !retries(ctx) || !s.access.AwaitsLogin(ctx) {
+	if err != wire.ErrInvalidAuthToken || !access.ClientOf(ctx).IsGo ||
+		!s.access.AwaitsLogin(ctx) {
 		return err
 	}
 	if s.Read(ctx) != nil {

@@ -29,7 +29,7 @@ func isOutdated(err error) bool {
 // prepareNewLogin reports whether a stream with an outdated token can end without a loss.
 func prepareNewLogin(ctx context.Context, w *watch.Stream) bool {
 	switch {
-	case len(rpc.Metadata(ctx, wire.HidesProgressKey)) > 0:
+	case access.ClientOf(ctx).HidesProgress:
 		return false // cairn's client logs in after the refusal, and the proxy asks its own client
 	case len(w.Ranges()) == 0:
 		return true // there is no watch to lose
@@ -38,7 +38,7 @@ func prepareNewLogin(ctx context.Context, w *watch.Stream) bool {
 	case !w.PrepareReopen():
 		return false // an open watch would resume at a compacted revision
 	}
-	time.Sleep(progressWithin)
+	time.Sleep(ProgressWithin)
 	return true
 }
 
