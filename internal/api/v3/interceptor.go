@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/redirect"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/internal/wire/methods"
@@ -33,7 +34,7 @@ type interceptor struct {
 	busy       atomic.Int64
 	listings   chan struct{} // has an element for each running call of list
 	anonymous  streamCounts  // streams of callers without a user
-	redirects  *Redirector
+	redirects  *redirect.Redirector
 	drawsCalls chan struct{} // see Server.DrawsCalls
 	slow       slowCalls
 }

@@ -9,12 +9,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/redirect"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // This file gives package redirect the member and its calls.
 
-// redirectSelf implements Self.
+// redirectSelf implements redirect.Self.
 type redirectSelf struct{ *interceptor }
 
 func (s redirectSelf) Health() (wire.Health, <-chan struct{}) { return s.cfg.Health.Health() }
@@ -30,8 +31,8 @@ func (s redirectSelf) Starts() bool { return s.trafficFacts().Obstacle() != "" }
 func (s redirectSelf) MissesLogin(ctx context.Context) bool { return s.missesLogin(ctx) }
 
 // describeCall fills the one value that tells who the client of a call is.
-func describeCall(ctx context.Context, path string, m *methodMetrics) Call {
-	return Call{Path: path, Method: m.row, From: access.ClientOf(ctx)}
+func describeCall(ctx context.Context, path string, m *methodMetrics) redirect.Call {
+	return redirect.Call{Path: path, Method: m.row, From: access.ClientOf(ctx)}
 }
 
 // handleOrRedirect is handle, unless the client should ask another member.
@@ -79,7 +80,7 @@ func loginError(ctx context.Context, method string, err error) error {
 // member falls sick meanwhile. Otherwise the token would count as invalid. After that error, etcd's
 // client logs in again for a Range, but not for a stream.
 func (g *interceptor) awaitLogin(ctx context.Context) error {
-	if CallerOf(ctx) != wire.CallerRetries || !g.missesLogin(ctx) {
+	if redirect.CallerOf(ctx) != wire.CallerRetries || !g.missesLogin(ctx) {
 		return nil
 	}
 	if err := g.Read(ctx); wire.IsRefusal(err) {
@@ -89,8 +90,11 @@ func (g *interceptor) awaitLogin(ctx context.Context) error {
 }
 
 // runMovable is runEndable for a stream that a sick member may end.
-func (g *interceptor) runMovable(ctx context.Context, c Call, run Handler) error {
+func (g *interceptor) runMovable(ctx context.Context, c redirect.Call, run redirect.Handler) error {
 	return g.redirects.RunStream(ctx, c, func(ctx context.Context) error {
 		return g.runEndable(ctx, c.From.NeedsLeader, run)
 	})
 }
+
+// CallerOf is redirect.CallerOf.
+func CallerOf(ctx context.Context) wire.Caller { return redirect.CallerOf(ctx) }

@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/cairn-kv/cairn/internal/api/redirect"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -48,7 +49,7 @@ func TestAWatchThatKeepsComingBackStaysForARequestTimeout(t *testing.T) {
 			_, err = w.Recv()
 			return w, err
 		}
-		for range StayAfter {
+		for range redirect.StayAfter {
 			_, err := open()
 			require.True(t, wire.IsRefusal(err), err)
 		}
@@ -67,13 +68,13 @@ func TestAWatchThatKeepsComingBackStaysForARequestTimeout(t *testing.T) {
 func TestAMemberWithoutAQuorumNeverAdmitsAKeepAliveStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leases := pb.NewLeaseClient(rpc.Local{Server: isolatedServer(t).Server})
-		for range 3 * StayAfter {
+		for range 3 * redirect.StayAfter {
 			began := time.Now()
 			k, err := leases.LeaseKeepAlive(callOfGoClient(t))
 			require.NoError(t, err)
 			_, err = k.Recv()
 			require.True(t, wire.IsRefusal(err), err)
-			require.LessOrEqual(t, time.Since(began), ClientPause)
+			require.LessOrEqual(t, time.Since(began), redirect.ClientPause)
 		}
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/advertise"
 	"github.com/cairn-kv/cairn/internal/api/fair"
 	"github.com/cairn-kv/cairn/internal/api/leaseclock"
+	"github.com/cairn-kv/cairn/internal/api/redirect"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
@@ -120,7 +121,7 @@ func New(b Backend, cfg Config) *Server {
 	s.interceptor = &interceptor{service: c, leads: newCalls(), open: newCalls(),
 		drawsCalls: make(chan struct{}),
 		listings:   make(chan struct{}, cfg.Memory.Listings())}
-	s.interceptor.redirects = NewRedirector(redirectSelf{s.interceptor})
+	s.interceptor.redirects = redirect.NewRedirector(redirectSelf{s.interceptor})
 	s.Server = newTransport(&cfg, s.interceptor)
 	if cfg.Waiting != nil {
 		s.Hold()

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/redirect"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -60,7 +61,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		},
 	})
 	out.permit = s.access.NewPermit(ctx, w.Ranges, cancel)
-	StreamIn(ctx).SetWatch(w)
+	redirect.StreamIn(ctx).SetWatch(w)
 	failed := make(chan error, 1)
 	go func() {
 		if err := s.receive(st, w, out.permit); err != nil {

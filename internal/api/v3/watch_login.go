@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/redirect"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -38,7 +39,7 @@ func prepareNewLogin(ctx context.Context, w *watch.Stream) bool {
 	case !w.PrepareReopen():
 		return false // an open watch would resume at a compacted revision
 	}
-	time.Sleep(ProgressWithin)
+	time.Sleep(redirect.ProgressWithin)
 	return true
 }
 
