@@ -156,7 +156,7 @@ func TestEachCommandEndsAtItsTimeout(t *testing.T) {
 
 func TestNoCommandIgnoresAnArgumentSilently(t *testing.T) {
 	for _, path := range clientCommands() {
-		if path == "lock" { // it runs them
+		if path == "lock" || path == "queue retry" { // they use any number of them
 			continue
 		}
 		t.Run(path, func(t *testing.T) {
