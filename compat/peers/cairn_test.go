@@ -126,7 +126,7 @@ func (m *cairnMember) Promote(context.Context, cluster.ID) ([]cluster.Member, er
 	return nil, wire.ErrMemberNotLearner
 }
 
-func (m *cairnMember) Renew(_ context.Context, ids []int64) ([]int64, error) {
+func (m *cairnMember) Renew(_ context.Context, _ wire.Forwarder, ids []int64) ([]int64, error) {
 	switch ids[0] { // an etcd asks for one
 	case 1:
 		return []int64{60}, nil

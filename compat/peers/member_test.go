@@ -75,10 +75,11 @@ func TestRequestsToEtcd(t *testing.T) {
 		Lease: 5}); err != nil {
 		t.Fatal(err)
 	}
-	if ttl, err := c.Renew(ctx, u, []int64{5}); err != nil || ttl[0] != 100 {
+	if ttl, err := c.Renew(ctx, u, wire.Forwarder{}, []int64{5}); err != nil || ttl[0] != 100 {
 		t.Fatal(ttl, err)
 	}
-	if ttl, err := c.Renew(ctx, u, []int64{6, 5}); err != nil || ttl[0] != 0 || ttl[1] != 100 {
+	ttl, err := c.Renew(ctx, u, wire.Forwarder{}, []int64{6, 5})
+	if err != nil || ttl[0] != 0 || ttl[1] != 100 {
 		t.Fatal(ttl, err)
 	}
 	if left, err := c.TimeToLive(ctx, u, 5, true); err != nil || left.GrantedTTL != 100 ||

@@ -102,7 +102,8 @@ type Sessions interface {
 
 // Others asks other members what only they can tell or do. peer.Client is one.
 type Others interface {
-	Renew(ctx context.Context, url string, leases []int64) (ttlSeconds []int64, err error)
+	Renew(ctx context.Context, url string, via wire.Forwarder,
+		leases []int64) (ttlSeconds []int64, err error)
 	TimeToLive(ctx context.Context, url string, lease int64,
 		keys bool) (*pb.LeaseTimeToLiveResponse, error)
 	Promote(ctx context.Context, url string, id cluster.ID) ([]cluster.Member, error)

@@ -72,6 +72,20 @@ func TestRenewalsBesideALeaseThatEnds(t *testing.T) {
 	}
 }
 
+func TestARenewalAtAFollowerNeedsNoHeartbeats(t *testing.T) {
+	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
+		askThrough(t, hs[1], lanOthers{l})
+		grantLease(t, hs[0], 1, 5)
+		time.Sleep(time.Second)
+		l.keep(func(m *raftpb.Message) bool { return m.GetType() == raftpb.MsgHeartbeat })
+		began := time.Now()
+		ttls, err := hs[1].Renew(t.Context(), []int64{1, 2})
+		require.NoError(t, err)
+		require.Equal(t, []int64{5, 0}, ttls)
+		require.LessOrEqual(t, time.Since(began), 2*lanDelay)
+	})
+}
+
 // A read that comes during a round gets the next one at once, also if nothing else happens.
 func TestTheNextRoundOfReadsFollowsAtOnce(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, _ *lan, hs []*Host) {
@@ -126,9 +140,11 @@ type silentAt struct {
 	silent *Host
 }
 
-func (o silentAt) Renew(ctx context.Context, url string, ids []int64) ([]int64, error) {
+func (o silentAt) Renew(
+	ctx context.Context, url string, via wire.Forwarder, ids []int64,
+) ([]int64, error) {
 	if h, _ := o.host(url); h != o.silent {
-		return o.lanOthers.Renew(ctx, url, ids)
+		return o.lanOthers.Renew(ctx, url, via, ids)
 	}
 	<-ctx.Done()
 	return nil, ctx.Err()

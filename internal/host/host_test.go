@@ -305,7 +305,9 @@ func TestFailedMemberAmongOthersIsCutOff(t *testing.T) {
 // forgetful is a leader that has no lease.
 type forgetful struct{ Others }
 
-func (forgetful) Renew(context.Context, string, []int64) ([]int64, error) { return []int64{0}, nil }
+func (forgetful) Renew(context.Context, string, wire.Forwarder, []int64) ([]int64, error) {
+	return []int64{0}, nil
+}
 
 func (forgetful) TimeToLive(
 	context.Context, string, int64, bool,

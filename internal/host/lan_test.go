@@ -239,12 +239,14 @@ func (o lanOthers) host(url string) (*Host, error) {
 	return nil, wire.ErrNotLeader
 }
 
-func (o lanOthers) Renew(ctx context.Context, url string, ids []int64) ([]int64, error) {
+func (o lanOthers) Renew(
+	ctx context.Context, url string, via wire.Forwarder, ids []int64,
+) ([]int64, error) {
 	h, err := o.host(url)
 	if err != nil || !h.IsLeader() {
 		return nil, wire.ErrNotPrimary // as peer.Client
 	}
-	return h.RenewForPeer(ctx, ids)
+	return h.RenewForPeer(ctx, via, ids)
 }
 
 func (o lanOthers) TimeToLive(

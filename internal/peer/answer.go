@@ -71,7 +71,9 @@ func (t *Transport) serveMember(w http.ResponseWriter, r *http.Request) {
 	case path == pathLeases:
 		t.serveLease(w, r, t.renewOne)
 	case path == pathManyLeases:
-		t.serveLease(w, r, t.renewMany)
+		t.serveLease(w, r, func(ctx context.Context, body []byte) ([]byte, error) {
+			return t.renewMany(ctx, forwarderIn(r.Header), body)
+		})
 	case path == pathLeaseInternal:
 		t.serveLease(w, r, t.timeToLive)
 	default:

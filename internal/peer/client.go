@@ -202,8 +202,10 @@ var protobufHead = http.Header{"Content-Type": {"application/protobuf"}}
 var errUnknownPath = errors.New("peer: the member does not know this request")
 
 // lease sends a request about a lease.
-func (c *Client) lease(ctx context.Context, url, path string, body []byte) ([]byte, error) {
-	a, err := c.ask(ctx, http.MethodPost, url, path, protobufHead.Clone(), body)
+func (c *Client) lease(
+	ctx context.Context, url, path string, head http.Header, body []byte,
+) ([]byte, error) {
+	a, err := c.ask(ctx, http.MethodPost, url, path, head, body)
 	if err != nil {
 		return nil, err
 	}

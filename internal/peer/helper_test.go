@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -58,6 +59,8 @@ type testMember struct {
 	promote     func(ctx context.Context, id cluster.ID) ([]cluster.Member, error)
 	hash        func(rev int64) (*pb.HashKVResponse, error)
 	downgrade   func() (bool, error)
+
+	forwarder atomic.Pointer[wire.Forwarder] // of the last renewal
 }
 
 func newTestMember(tb testing.TB, id cluster.ID, onProcess func(*raftpb.Message)) *testMember {
@@ -289,7 +292,10 @@ func (m *testMember) Promote(ctx context.Context, id cluster.ID) ([]cluster.Memb
 	return m.promote(ctx, id)
 }
 
-func (m *testMember) Renew(ctx context.Context, ids []int64) (ttls []int64, err error) {
+func (m *testMember) Renew(
+	ctx context.Context, via wire.Forwarder, ids []int64,
+) (ttls []int64, err error) {
+	m.forwarder.Store(&via)
 	ttls = make([]int64, len(ids))
 	for i := 0; i < len(ids) && err == nil; i++ {
 		ttls[i], err = m.lease(ctx, ids[i])

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Raft receives messages from peers and reports about them. Any goroutine may call its methods,
@@ -42,7 +43,7 @@ type Member interface {
 	Promote(ctx context.Context, id cluster.ID) ([]cluster.Member, error)
 	// Renew renews leases if this member leads. The TTL is 0 for a lease that does not exist. It
 	// may be wire.LeaseEnding.
-	Renew(ctx context.Context, ids []int64) (ttlSeconds []int64, err error)
+	Renew(ctx context.Context, via wire.Forwarder, ids []int64) (ttlSeconds []int64, err error)
 	// TimeToLive returns the remaining time of a lease if this member leads. For a lease that does
 	// not exist it returns ErrLeaseNotFound or a negative TTL.
 	TimeToLive(ctx context.Context, id int64, keys bool) (*pb.LeaseTimeToLiveResponse, error)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"net/http"
 	"sync"
 	"time"
 
@@ -21,6 +23,10 @@ const (
 	singleRequests  = 64 // requests about a single lease
 	// singlyFor is how long a leader gets single renewals after a 404 for pathManyLeases.
 	singlyFor = 10 * time.Second
+
+	// headerForwarder has a version, and a wire.Forwarder.
+	headerForwarder = "X-Cairn-Forwarder"
+	forwarderFormat = "1 %x %d"
 )
 
 var errRenewal = errors.New("peer: malformed answer to a renewal")
@@ -37,6 +43,7 @@ type renewals struct {
 
 // renewalGroup is one of these requests. renewals.mu guards ids and callers.
 type renewalGroup struct {
+	via     wire.Forwarder // of all callers: the term of one says nothing about a later caller
 	ids     []int64
 	callers int // that wait; the last one that leaves cancels the request
 	cancel  context.CancelFunc
@@ -47,10 +54,12 @@ type renewalGroup struct {
 
 // Renew asks the leader to renew up to wire.MaxRenewals leases. The TTLs are as in Member.Renew.
 // After ErrTimeout and ErrNotPrimary the caller may try again.
-func (c *Client) Renew(ctx context.Context, url string, ids []int64) (ttlSeconds []int64, _ error) {
+func (c *Client) Renew(
+	ctx context.Context, url string, via wire.Forwarder, ids []int64,
+) (ttlSeconds []int64, _ error) {
 	r := c.renewalsFor(url)
-	g, at := r.join(ids, func(ctx context.Context, all []int64) ([]int64, error) {
-		return c.renewMany(ctx, url, all)
+	g, at := r.join(via, ids, func(ctx context.Context, all []int64) ([]int64, error) {
+		return c.renewMany(ctx, url, via, all)
 	})
 	if g == nil {
 		return c.renewSingly(ctx, url, ids)
@@ -86,15 +95,18 @@ type renewFunc func(ctx context.Context, ids []int64) (ttlSeconds []int64, err e
 
 // join adds leases to a group, and returns their position there. It returns nil if the leader takes
 // only single renewals.
-func (r *renewals) join(ids []int64, renew renewFunc) (g *renewalGroup, at int) {
+func (r *renewals) join(
+	via wire.Forwarder, ids []int64, renew renewFunc,
+) (_ *renewalGroup, at int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if time.Now().Before(r.singlyUntil) {
 		return nil, 0
 	}
-	if g = r.open; g == nil || g.callers == 0 || len(g.ids)+len(ids) > wire.MaxRenewals {
+	g := r.open
+	if g == nil || g.callers == 0 || g.via != via || len(g.ids)+len(ids) > wire.MaxRenewals {
 		ctx, cancel := context.WithCancel(context.Background())
-		g = &renewalGroup{cancel: cancel, done: make(chan struct{})}
+		g = &renewalGroup{via: via, cancel: cancel, done: make(chan struct{})}
 		r.open = g
 		go r.send(ctx, g, renew)
 	}
@@ -145,8 +157,12 @@ func (c *Client) renewSingly(ctx context.Context, url string, ids []int64) ([]in
 	return ttlSeconds, requests.Wait()
 }
 
-func (c *Client) renewMany(ctx context.Context, url string, ids []int64) ([]int64, error) {
-	b, err := c.lease(ctx, url, pathManyLeases, encodeNumbers(ids))
+func (c *Client) renewMany(
+	ctx context.Context, url string, via wire.Forwarder, ids []int64,
+) ([]int64, error) {
+	head := protobufHead.Clone()
+	head.Set(headerForwarder, fmt.Sprintf(forwarderFormat, via.ID, via.Term))
+	b, err := c.lease(ctx, url, pathManyLeases, head, encodeNumbers(ids))
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +180,7 @@ func (c *Client) singleLease(ctx context.Context, url, path string, body []byte)
 	select {
 	case underWay <- struct{}{}:
 		defer func() { <-underWay }()
-		return c.lease(ctx, url, path, body)
+		return c.lease(ctx, url, path, protobufHead.Clone(), body)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -189,12 +205,23 @@ func (c *Client) renewOne(ctx context.Context, url string, id int64) (ttlSeconds
 	return a.TTL, nil
 }
 
-func (t *Transport) renewMany(ctx context.Context, b []byte) ([]byte, error) {
+// forwarderIn returns the sender of renewals. Without a header of a known version it returns the
+// zero value, and the leader asks a quorum.
+func forwarderIn(head http.Header) (via wire.Forwarder) {
+	text := head.Get(headerForwarder)
+	_, err := fmt.Sscanf(text, forwarderFormat, &via.ID, &via.Term)
+	if err != nil || text != fmt.Sprintf(forwarderFormat, via.ID, via.Term) {
+		return wire.Forwarder{}
+	}
+	return via
+}
+
+func (t *Transport) renewMany(ctx context.Context, via wire.Forwarder, b []byte) ([]byte, error) {
 	ids := decodeNumbers(b)
 	if len(ids) == 0 {
 		return nil, errMalformed
 	}
-	ttls, err := t.cfg.Member.Renew(ctx, ids)
+	ttls, err := t.cfg.Member.Renew(ctx, via, ids)
 	return encodeNumbers(ttls), err
 }
 
@@ -203,7 +230,7 @@ func (t *Transport) renewOne(ctx context.Context, b []byte) ([]byte, error) {
 	if err := proto.Unmarshal(b, &q); err != nil {
 		return nil, errMalformed
 	}
-	ttls, err := t.cfg.Member.Renew(ctx, []int64{q.ID})
+	ttls, err := t.cfg.Member.Renew(ctx, wire.Forwarder{}, []int64{q.ID})
 	switch {
 	case err != nil:
 		return nil, err

@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -46,8 +48,8 @@ func TestRenewalsShareRequests(t *testing.T) {
 		for i := range int64(2000) {
 			callers.Go(func() {
 				ids := []int64{i, i + 5000}
-				_, _ = c.Renew(gone, url, ids)
-				ttls, err := c.Renew(t.Context(), url, ids)
+				_, _ = c.Renew(gone, url, wire.Forwarder{}, ids)
+				ttls, err := c.Renew(t.Context(), url, wire.Forwarder{}, ids)
 				assert.NoError(t, err)
 				assert.Equal(t, ids, ttls)
 			})
@@ -73,7 +75,7 @@ func TestRenewalsAtAnEtcd(t *testing.T) {
 		}
 	})
 	for range 3 {
-		ttls, err := c.Renew(t.Context(), url, []int64{1, 2, 3})
+		ttls, err := c.Renew(t.Context(), url, wire.Forwarder{}, []int64{1, 2, 3})
 		require.NoError(t, err)
 		require.Equal(t, []int64{10, 0, 30}, ttls)
 	}
@@ -106,4 +108,48 @@ func TestSingleRenewalOfALeaseThatEnds(t *testing.T) {
 		lease: func(context.Context, int64) (int64, error) { return wire.LeaseEnding, nil }}}}
 	_, err := leader.renewOne(t.Context(), []byte("\x08\x01"))
 	require.True(t, timedOut(err))
+}
+
+// firstForwarder is version 1 of the header, as docs/format/peer.md shows it. It must not change.
+const firstForwarder = "1 8e9e05c52164694d 17"
+
+func TestTheHeaderOfAForwarder(t *testing.T) {
+	via := wire.Forwarder{ID: 0x8e9e05c52164694d, Term: 17}
+	srv := memnet.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		assert.Equal(t, firstForwarder, r.Header.Get("X-Cairn-Forwarder"))
+		_, _ = io.Copy(w, r.Body)
+	}))
+	c, _ := clientOf(t, nil)
+	_, err := c.Renew(t.Context(), srv.URL, via, []int64{1})
+	require.NoError(t, err)
+
+	member := &testMember{lease: func(context.Context, int64) (int64, error) { return 5, nil }}
+	leader := Transport{cfg: Config{Member: member}}
+	for text, want := range map[string]wire.Forwarder{
+		firstForwarder:          via,
+		"":                      {}, // as from release 0.9.0
+		"2 8e9e05c52164694d 17": {},
+		"1 8e9e05c52164694d":    {},
+		firstForwarder + " 3":   {},
+	} {
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, pathManyLeases,
+			strings.NewReader("12345678"))
+		request.Header.Set("X-Cairn-Forwarder", text)
+		response := httptest.NewRecorder()
+		leader.serveMember(response, request)
+		require.Equal(t, http.StatusOK, response.Code, text)
+		require.Equal(t, want, *member.forwarder.Load(), text)
+	}
+}
+
+func TestRenewalsOfDifferentTermsShareNoRequest(t *testing.T) {
+	r := &renewals{underWay: make(chan struct{})} // no request can begin
+	join := func(term uint64) *renewalGroup {
+		g, _ := r.join(wire.Forwarder{ID: 1, Term: term}, []int64{1}, nil)
+		t.Cleanup(func() { r.leave(g) })
+		return g
+	}
+	first := join(2)
+	require.Same(t, first, join(2))
+	require.NotSame(t, first, join(3))
 }

@@ -25,6 +25,7 @@ type leaseRequest struct {
 	leases []int64
 	ttls   []int64 // the answer to a renewal; nil for the other request
 	proof  proof   // what the request has passed
+	via    wire.Forwarder
 }
 
 // proof is what a leader has done since a request came. A higher one includes the lower ones.
@@ -62,7 +63,12 @@ type leaseRequests struct {
 // Renew gives leases their full TTL again. For each lease, the answer has the TTL in Seconds, 0 if
 // there is no such lease, or wire.LeaseEnding. If another member leads, Ask names it.
 func (r *Replica) Renew(t *Ticket, leases ...int64) {
-	r.askLease(&leaseRequest{ticket: t, leases: leases, ttls: make([]int64, len(leases))})
+	r.RenewFor(wire.Forwarder{}, t, leases...)
+}
+
+// RenewFor is Renew for leases that another member has passed on.
+func (r *Replica) RenewFor(via wire.Forwarder, t *Ticket, leases ...int64) {
+	r.askLease(&leaseRequest{ticket: t, leases: leases, ttls: make([]int64, len(leases)), via: via})
 }
 
 // TimeToLive answers how long a lease has left, in Left; that is negative once its time is over.
@@ -100,6 +106,8 @@ func (r *Replica) serveLeaseRequests(now time.Duration) {
 		switch {
 		case q.proof >= needs:
 			r.answerLease(a)
+		case needs == readProof && r.isReadProof(q.via):
+			r.answerLease(a)
 		case needs == readProof:
 			read.requests = append(read.requests, q)
 		default:
@@ -113,11 +121,18 @@ func (r *Replica) serveLeaseRequests(now time.Duration) {
 	r.beginLeaseRound(now, logged)
 }
 
+// isReadProof reports whether the request of a forwarder shows all that a read would, so that it
+// needs no round. docs/decisions/0062 has the proof.
+func (r *Replica) isReadProof(via wire.Forwarder) bool {
+	index, ok := r.node.PairIndex(via.ID, via.Term)
+	return ok && (index <= r.view.Applied || sabotage.On(r.cfg.Sabotage.UnappliedRenewals))
+}
+
 // serveLease returns the answer to a request as of now, and the proof that this answer needs. It
 // runs again after each round, because the leases may have changed meanwhile.
 func (r *Replica) serveLease(now time.Duration, q *leaseRequest) (a Answer, needs proof) {
 	if !r.acts() {
-		return Answer{Ticket: q.ticket, Ask: r.leader}, noProof
+		return Answer{Ticket: q.ticket, Ask: r.leader, Term: r.node.Term()}, noProof
 	}
 	a, bad := Answer{Ticket: q.ticket, Seconds: q.ttls}, &r.cfg.Sabotage
 	if q.proof != noProof && q.ttls != nil && sabotage.On(bad.TrustRenewals) {

@@ -72,6 +72,7 @@ type Answer struct {
 	Seconds []int64       // for each lease the TTL if it was renewed; else 0 or wire.LeaseEnding
 	Left    time.Duration // how long the lease has left
 	Ask     cluster.ID    // this member leads: ask it; 0 if the answer is here
+	Term    uint64        // with Ask: the term of this member, for a wire.Forwarder
 }
 
 // outcome returns why a command has had no effect, or may have had none.

@@ -82,8 +82,10 @@ func (p peerService) Promote(ctx context.Context, id cluster.ID) ([]cluster.Memb
 	return p.Members(), nil
 }
 
-func (p peerService) Renew(ctx context.Context, ids []int64) (ttlSeconds []int64, err error) {
-	return p.host.RenewForPeer(ctx, ids)
+func (p peerService) Renew(
+	ctx context.Context, via wire.Forwarder, ids []int64,
+) (ttlSeconds []int64, err error) {
+	return p.host.RenewForPeer(ctx, via, ids)
 }
 
 // TimeToLive does not check permissions, because the member that the client is connected to has

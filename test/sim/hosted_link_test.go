@@ -127,10 +127,15 @@ func ask[T any](
 	return result, err
 }
 
-func (p *hostedLink) Renew(ctx context.Context, url string, ids []int64) ([]int64, error) {
+func (p *hostedLink) Renew(
+	ctx context.Context, url string, via wire.Forwarder, ids []int64,
+) ([]int64, error) {
 	return ask(ctx, p.hosted, url, func(to *member, reply func([]int64, error)) {
 		other := to.process.(*hosted)
-		other.renewBy(other.host.RenewForPeer, ids[0], reply) // each client has one lease
+		renew := func(ctx context.Context, ids []int64) ([]int64, error) {
+			return other.host.RenewForPeer(ctx, via, ids)
+		}
+		other.renewBy(renew, ids[0], reply) // each client has one lease
 	})
 }
 

@@ -162,6 +162,10 @@ func (l *leaseClient) renew(m *member) {
 // forwards the request to the leader. It calls done with the TTL, or with 0 if the lease does not
 // exist. An answer may get lost; then it does not call done.
 func (m simulated) renew(id int64, done func(ttl time.Duration)) {
+	m.renewFor(wire.Forwarder{}, id, done)
+}
+
+func (m simulated) renewFor(via wire.Forwarder, id int64, done func(ttl time.Duration)) {
 	if seconds, ok := m.shared.RenewLocally(m.local(), m.machine.View().Leases, id); ok {
 		m.renewedLocally(id)
 		done(time.Duration(seconds) * time.Second)
@@ -175,12 +179,13 @@ func (m simulated) renew(id int64, done func(ttl time.Duration)) {
 		switch {
 		case a.Ask != 0:
 			l := m.s.member(uint64(a.Ask))
+			self := wire.Forwarder{ID: uint64(m.id.ID), Term: a.Term}
 			m.s.net.send(m.member, l, true, func() {
 				l.enter(l.life, func() error {
 					if l.leadTerm == 0 {
 						return nil // this member does not lead any more, and the client asks again
 					}
-					l.renew(id, func(ttl time.Duration) {
+					simulated{l}.renewFor(self, id, func(ttl time.Duration) {
 						m.s.net.send(l, m.member, true, func() {
 							m.enter(life, func() error { done(ttl); return nil })
 						})
@@ -192,7 +197,7 @@ func (m simulated) renew(id int64, done func(ttl time.Duration)) {
 			done(time.Duration(a.Seconds[0]) * time.Second)
 		}
 	})
-	m.onLoop(func() { m.replica.Renew(t, id) })
+	m.onLoop(func() { m.replica.RenewFor(via, t, id) })
 }
 
 // renewedLocally records that the replica may have given a lease its full TTL.

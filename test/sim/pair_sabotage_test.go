@@ -3,8 +3,11 @@
 package sim
 
 import (
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // The plans that show each condition of docs/decisions/0062 to be needed.
@@ -88,4 +91,53 @@ func electing(p *plan) {
 	p.link.lose, p.link.disorder, p.link.maxDelay = 5, 50, 20*time.Millisecond
 	p.faults = []fault{faultNamed("transfer"), faultNamed("crash of the leader"),
 		faultNamed("power loss")}
+}
+
+// renewing replaces the readers of a plan by holders of leases, so only a lease can show a defect.
+func renewing(tune func(*plan)) func(*plan) {
+	return func(p *plan) {
+		tune(p)
+		p.clients, p.leaseClients = 0, 40
+	}
+}
+
+// renewingBehind lets followers apply a revoke before their leader does.
+func renewingBehind(p *plan) {
+	*p = faultlessPlan(3)
+	onlyKeys(p)
+	p.clients, p.leaseClients, p.slowApply = 0, 40, 15
+}
+
+// renewingAstray lets the address of a new leader lead to the old one, as when two pods have
+// swapped their addresses.
+func renewingAstray(p *plan) {
+	renewing(func(p *plan) { reading(p, 3) })(p)
+	alone := cutOffWith(func(*system, *member) []*member { return nil })
+	p.faults = []fault{{"renewals at the old leader", 0, false, func(s *system) {
+		old := s.leader()
+		if old == nil {
+			return
+		}
+		alone.hit(s)
+		s.w.after(700*time.Millisecond, func() {
+			if next := s.leader(); next != nil && next != old {
+				s.renewAllAt(old, wire.Forwarder{ID: uint64(next.id.ID), Term: next.leadTerm})
+			}
+		})
+	}}}
+}
+
+func (s *system) renewAllAt(m *member, via wire.Forwarder) {
+	book, asked, jumped := &s.truth.leases, s.w.now, s.jumped
+	m.enter(m.life, func() error {
+		for _, id := range slices.Sorted(maps.Keys(book.now)) {
+			record := book.now[id]
+			simulated{m}.renewFor(via, id, func(ttl time.Duration) {
+				if ttl > 0 {
+					book.promise(record, asked, jumped, ttl)
+				}
+			})
+		}
+		return m.pump()
+	})
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // With up to three voters, a follower and its leader are a quorum. So the leader needs no round of
-// heartbeats for the read index of a follower. docs/decisions/0062 has the proof.
+// heartbeats for the reads and renewals of a follower. docs/decisions/0062 has the proof.
 
 // PairSabotage drops one condition of the proof on purpose, as replica.Sabotage does.
 type PairSabotage struct {
@@ -57,24 +57,32 @@ func (n *Node) markOwnRead(request *raftpb.Message) {
 	}
 }
 
-// answerAsPair reports whether it has answered a request for a read index. Otherwise raft does.
-func (n *Node) answerAsPair(request *raftpb.Message) bool {
-	if !n.reads.pairsAllowed || request.GetLogTerm() == 0 {
-		return false
+// PairIndex returns a read index for what came to another member before that member had the given
+// term. ok is false if only a round of heartbeats can give one. The term 0 stands for none.
+func (n *Node) PairIndex(from, term uint64) (index uint64, ok bool) {
+	if !n.reads.pairsAllowed || term == 0 {
+		return 0, false
 	}
-	s, from, voters := n.raw.BasicStatus(), request.GetFrom(), n.conf.GetVoters()
+	s, voters := n.raw.BasicStatus(), n.conf.GetVoters()
 	pair := readPair{
-		leadsTerm: s.RaftState == raft.StateLeader && s.GetTerm() == request.GetLogTerm(),
+		leadsTerm: s.RaftState == raft.StateLeader && s.GetTerm() == term,
 		settled:   n.canChangeMembers(),
 		bothVote:  n.votes() && from != s.ID && slices.Contains(voters, from),
 		voters:    len(voters),
 	}
-	if !pair.isQuorum(&n.cfg.PairSabotage) {
+	return s.GetCommit(), pair.isQuorum(&n.cfg.PairSabotage)
+}
+
+// answerAsPair reports whether it has answered a request for a read index. Otherwise raft does.
+func (n *Node) answerAsPair(request *raftpb.Message) bool {
+	index, ok := n.PairIndex(request.GetFrom(), request.GetLogTerm())
+	if !ok {
 		return false
 	}
 
-	response := n.send(raftpb.MsgReadIndexResp, from, s.GetTerm())
-	response.Index, response.Entries = new(s.GetCommit()), request.GetEntries()
-	response.LogTerm = new(s.GetTerm()) // see QuickestTrip
+	term := n.Term()
+	response := n.send(raftpb.MsgReadIndexResp, request.GetFrom(), term)
+	response.Index, response.Entries = new(index), request.GetEntries()
+	response.LogTerm = new(term) // see QuickestTrip
 	return true
 }
