@@ -29,9 +29,9 @@ func pacedScenes(p *Plan) []*scene {
 		return &scene{members: 3, secure: true, clientCerts: true, slow: true, args: args,
 			rows: []row{{work: "paced: " + work, measure: load.measure, targets: t}}}
 	}
-	registry := func(instances int, cpu float64) *scene {
+	registry := func(instances int, t ...report.Target) *scene {
 		return paced(fmt.Sprintf("a registry of %d instances", instances), registryLoad(instances),
-			nil, times(report.CPUPerSecond, cpu), never(report.Lost, 0))
+			nil, append(t, never(report.Lost, 0))...)
 	}
 	kubernetes := func(nodes int, t ...report.Target) *scene {
 		return paced(fmt.Sprintf("Kubernetes with %d nodes", nodes), kubernetesLoad(nodes),
@@ -39,8 +39,9 @@ func pacedScenes(p *Plan) []*scene {
 	}
 	return []*scene{
 		paced(fmt.Sprintf("%d puts and %[1]d gets a second", plainRate), plainLoad, nil),
-		registry(p.Instances/10, 0.8),
-		registry(p.Instances, 0.5),
+		registry(p.Instances/10, times(report.CPUPerSecond, 0.8), times(report.RenewalP99, 2)),
+		registry(p.Instances, times(report.CPUPerSecond, 0.7),
+			report.Target{Metric: report.RenewalP99, Bound: report.AtMost, Value: 0.030}),
 		kubernetes(p.PacedNodes/20, times(report.CPUPerSecond, 0.75)),
 		kubernetes(p.PacedNodes, times(report.CPUPerSecond, 0.65), times(report.Memory, 1)),
 	}
