@@ -109,3 +109,11 @@ test("a long list scrolls to its last row", () => {
   assert.ok(height <= 8_000_000);
   assert.ok(Math.abs((height - 600) * factor - (28_000_000 - 600)) < 1);
 });
+
+test("HTML is not checked as XML", () => {
+  for (const text of ["<!DOCTYPE html>\n<p>Back soon<br>", '<div class="a">&nbsp;</div>', "<img src=x>"]) {
+    assert.equal(detect(text), "text", text);
+  }
+  assert.equal(detect("<project><p></project>"), "xml");
+  assert.equal(detect("<p>", "page.xml"), "xml");
+});

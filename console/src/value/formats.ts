@@ -27,6 +27,7 @@ export function detect(value: Bytes, key: Bytes = ""): Format {
 const jsonObject = /^\{\s*(["'}]|\/[/*]|\w+\s*:|$)/;
 const jsonList = /^\[[\s[]*([{"'\]]|$|(-?\d[\d.]*([eE][+-]?\d+)?|true|false|null)\s*(,|[\s\]]*$|\]\s*[,\]]))/;
 const xmlTag = /^<([?!]|[a-z_][\w:.-]*([\s>/]|$))/i;
+const htmlTag = /^<(!doctype html|html|head|body|div|span|script|style|img|br|p|h[1-6])[\s>/]/i;
 const guessFrom = 64 << 10; // characters
 
 /**
@@ -40,6 +41,7 @@ export function formatOfText(whole: string, key: Bytes): Format {
   const sections = sectionFormat(text);
   if (sections) return sections;
   if (jsonObject.test(text) || jsonList.test(text)) return "json";
+  if (htmlTag.test(text)) return "text"; // valid HTML need not be valid XML
   if (xmlTag.test(text)) return "xml";
   return /^(---|(- )?[\w.-]+:( |$))/m.test(text) && /^(---\s|#|(- )?[\w."'/-]+:(\s|$))/.test(text) ? "yaml" : "text";
 }
