@@ -86,9 +86,13 @@ func (o *options) checkService() error {
 		return err
 	}
 	for _, prefix := range o.prefixes {
-		if strings.HasPrefix(instance.Service+"/", asFolder(prefix)) {
+		switch instances := instance.Service + "/"; {
+		case strings.HasPrefix(instances, asFolder(prefix)):
 			return fmt.Errorf("the instances below %q would become variables of --env %s: keep the "+
-				"settings below another prefix", instance.Service+"/", prefix)
+				"settings below another prefix", instances, prefix)
+		case strings.HasPrefix(asFolder(prefix), instances):
+			return fmt.Errorf("callers read all keys below %q, and would take the settings of --env "+
+				"%s for instances: give the service another name", instances, prefix)
 		}
 	}
 	_, err = service.ParseCheck(o.health, instance.Addr)

@@ -24,6 +24,7 @@ func TestMistakesInTheArguments(t *testing.T) {
 		"--service web --addr :80 --health ok":      "is no health check",
 		"--service web --addr :80 --layout consul":  "is no layout",
 		"--service a/web --addr :80 --env a -- env": "would become variables",
+		"--service a --addr :80 --env a/b -- env":   "would take the settings",
 	} {
 		var o options
 		cmd := &cobra.Command{}

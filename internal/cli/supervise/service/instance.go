@@ -206,10 +206,13 @@ func (in *instance) withdraw() {
 	}
 }
 
+// codesOfAStop also has those with which shells and Java report SIGINT and SIGTERM.
+var codesOfAStop = []int{supervise.CodeOfSignal, 130, 143}
+
 func (in *instance) exit() supervise.Result {
 	in.stopChecks()
 	in.endTurn()
-	if in.facts.stopAsked && in.result.Code == supervise.CodeOfSignal {
+	if in.facts.stopAsked && slices.Contains(codesOfAStop, in.result.Code) {
 		return supervise.Result{} // the program has done what it was told
 	}
 	return in.result
