@@ -17,13 +17,6 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-func init() {
-	holdingCommands = append(holdingCommands, struct {
-		name  string
-		check func(*scene)
-	}{"run --service", checkRunService})
-}
-
 // serviceScript is busyScript with a setting. At SIGTERM, it prints what callers still find.
 const serviceScript = `trap 'echo "listed at the stop: [$("$0" get web/ --prefix)]"; exit' TERM
 echo "the color is $COLOR"; ` + busyScript

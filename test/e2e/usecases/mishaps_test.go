@@ -32,6 +32,7 @@ var holdingCommands = []struct {
 	{"lock", checkLock},
 	{"lock --once-per", checkOncePer},
 	{"queue work", checkQueueWork},
+	{"run --service", checkRunService},
 }
 
 // mishap is what happens to the victim while it holds something.
