@@ -104,7 +104,7 @@ smoke() { # one test of each kind that needs real processes
 
 process_tests() { # all that need no faults of the kernel
 	local status=0
-	need rsync iproute2 nginx
+	need rsync iproute2 nginx python3
 	one_package_at_a_time
 	test/e2e/run.sh || status=1
 	with_etcd go test -C compat ./... || status=1
@@ -163,6 +163,7 @@ procedures() { # restarts and replacements under the clients and proxies of othe
 	need iproute2 nginx haproxy python3-grpcio
 	go build -C compat/frameworks -o "$work/gozero" ./cmd/gozero
 	GOZERO_PROGRAM=$work/gozero go test -C compat -v ./states -run Procedures -long
+	compat/frameworks/callers/run.sh
 }
 
 sick() {
