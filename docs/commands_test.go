@@ -134,8 +134,10 @@ func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 	for _, second := range []string{"localhost:12379", "localhost:12380"} {
 		pairs = append(pairs, second, atLocalhost(ports.Free(t)))
 	}
-	for _, nginx := range []string{"8081", "8082", "8088"} {
-		pairs = append(pairs, "127.0.0.1:"+nginx, ports.Free(t))
+	for _, web := range []string{"8081", "8082", "8088"} {
+		free := ports.Free(t)
+		pairs = append(pairs, "127.0.0.1:"+web, free,
+			"http.server "+web, "http.server -b "+strings.Replace(free, ":", " ", 1))
 	}
 	pairs = append(pairs, "go run ./cmd/cairn", `"$CAIRN_BIN"`) // the test has built the program
 	here := strings.NewReplacer(pairs...).Replace

@@ -20,7 +20,7 @@ Read and write
   cairn watch KEY        show each change
   cairn apply            bring a file or a folder into a prefix, in one revision, after a preview
   cairn render           write keys into files, also through the templates of confd; --watch keeps them current
-  cairn run              start a program with the keys of a prefix as its variables
+  cairn run              start a program with keys as its variables, or as a service
   cairn browse           look at keys, values and their history on the whole terminal
   cairn lock NAME        hold a lock; with --once-per 1h, run a job on one machine in each hour
   cairn locks            list locks and elections, with their holders and waiters, and the last runs of jobs
