@@ -112,7 +112,9 @@ func (s *scene) addInstance(c caller) {
 
 // breakAndUndo writes a setting that ends the program.
 func (s *scene) breakAndUndo() {
-	var put struct{ Header struct{ Revision json.Number } }
+	var put struct {
+		Header struct{ Revision json.Number }
+	}
 	require.NoError(s.t, json.Unmarshal(s.run("put", "config/color", "bad", "-w", "json"), &put))
 	tries := func() (counts []int) {
 		for _, in := range s.instances {

@@ -130,3 +130,35 @@ func TestAProgramThatRunsByItselfIsListedWhileItIsHealthy(t *testing.T) {
 	require.Zero(t, checker.exitCode(), checker.out)
 	require.Empty(t, s.output("get", "web/", "--prefix"))
 }
+
+// The new setting may have killed the machine, so no second one tries it.
+func TestADeathDuringARestartHoldsBackTheOtherInstances(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, noMishap)
+	s.output("put", "config/color", "blue")
+	start := func(name string) *command {
+		// The first program deletes the file of the check at its end: no later one is healthy.
+		s.touch(name)
+		page := httptest.NewServer(http.FileServer(http.Dir(s.dir)))
+		t.Cleanup(page.Close)
+		c := s.bystander("run", "--service", "web", "--addr", page.Listener.Addr().String(),
+			"--health", "/"+name, "--ttl", victimSeconds, "--shutdown-delay", "0s",
+			"--env", "config", "--watch", "--", "sh", "-c", `trap 'rm "$0"; exit' TERM
+			echo "the color is $COLOR"; sleep 3600 & wait`, name)
+		c.says("the color is blue")
+		c.says("the instance is listed")
+		return c
+	}
+	tried, other := start("a"), start("b")
+	s.output("put", "config/color", "red")
+	testtime.Until(t, "a try of the setting", func() bool {
+		tried, other = other, tried
+		return strings.Contains(tried.out.String(), "the color is red")
+	})
+	tried.harm("SIGKILL")
+	other.says("has left, and no instance has become healthy with the new settings")
+	require.NotContains(t, other.out.String(), "the color is red")
+
+	s.output("put", "config/color", "green")
+	other.says("the color is green")
+}
