@@ -299,7 +299,7 @@ type Participant struct {
 	// These are for instances.
 	Addresses     []string          `protobuf:"bytes,9,rep,name=addresses,proto3" json:"addresses,omitempty"`
 	Metadata      map[string]string `protobuf:"bytes,10,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with version and weight, if the layout has them
-	Layout        string            `protobuf:"bytes,11,opt,name=layout,proto3" json:"layout,omitempty"`                                                                               // endpoints, Kratos, Kitex, go-micro, go-zero or host:port
+	Layout        string            `protobuf:"bytes,11,opt,name=layout,proto3" json:"layout,omitempty"`                                                                               // endpoints, Kratos, Kitex, go-micro, Traefik, CoreDNS, go-zero or host:port
 	Drainable     bool              `protobuf:"varint,12,opt,name=drainable,proto3" json:"drainable,omitempty"`                                                                        // its process watches the key with "/drained" appended
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
