@@ -7,7 +7,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
-	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/survey"
@@ -44,8 +43,8 @@ func (m *Member) checkAddress(ctx context.Context, move *survey.Move) {
 	} else if m.move.Swap(move) == nil {
 		m.Log.Warn("this member has moved: update its peer URLs in the list of members",
 			"listed", move.Listed, "actual", move.Actual,
-			"command", move.Command(me.String())+" --endpoints "+
-				words.ShellWord(m.Config.AdvertiseClientURLs[0].String()))
+			"command", move.Command(me.String()).
+				With("--endpoints", m.Config.AdvertiseClientURLs[0].String()).String())
 	}
 }
 

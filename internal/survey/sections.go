@@ -28,9 +28,8 @@ type Move struct {
 }
 
 // Command returns the command that corrects the list.
-func (m *Move) Command(member string) string {
-	return "cairn member update " + member + " --peer-urls " +
-		words.ShellWord(strings.Join(m.Actual, ","))
+func (m *Move) Command(member string) words.Command {
+	return words.Cairn("member", "update", member, "--peer-urls", strings.Join(m.Actual, ","))
 }
 
 // Index describes the index of a member, which has to fit into its memory.

@@ -23,8 +23,12 @@ import (
 // namesInLine is how many objects one finding names without --list.
 const namesInLine = 10
 
-// ListHint follows the names of a finding that has more.
-const ListHint = " (--list names all)"
+// Wording has the parts of a finding that differ between the command line and the console.
+type Wording struct {
+	ListAll   bool   // a finding names all of its objects
+	ListHint  string // follows the names of a finding that has more
+	Exclusion string // how the reader leaves an object out
+}
 
 // Review holds the writes of objects of Kubernetes back until all are known, and checks them.
 type Review struct {
@@ -174,19 +178,20 @@ func (r *Review) refusals() (n int64) {
 }
 
 // lines returns the findings.
-func (r *Review) lines(listAll bool) (all []string) {
+func (r *Review) lines(w Wording) (all []string) {
 	for f, keys := range r.findings {
 		var names []string
 		for i, k := range keys {
-			if i == namesInLine && !listAll {
-				names = append(names, fmt.Sprint("and ", len(keys)-i, " more", ListHint))
+			if i == namesInLine && !w.ListAll {
+				names = append(names, fmt.Sprint("and ", len(keys)-i, " more", w.ListHint))
 				break
 			}
 			if names = append(names, k.String()); k.Namespace != "" {
 				names[i] += " in " + k.Namespace
 			}
 		}
-		line := strings.Replace(f.Text, checks.Subject, strings.Join(names, ", "), 1)
+		line := strings.Replace(f.Text, checks.Exclusion, w.Exclusion, 1)
+		line = strings.Replace(line, checks.Subject, strings.Join(names, ", "), 1)
 		if !strings.Contains(line, ": kubectl ") && !strings.Contains(line, ": cairn ") {
 			line += "." // not after a command
 		}
@@ -267,9 +272,9 @@ func (r *Review) ReusePast(earlier *Review) {
 }
 
 // Findings returns what the checks have found.
-func (p *Plan) Findings(listAll bool) (lines []string) {
+func (p *Plan) Findings(w Wording) (lines []string) {
 	for _, root := range slices.Sorted(maps.Keys(p.reviews)) {
-		lines = append(lines, p.reviews[root].lines(listAll)...)
+		lines = append(lines, p.reviews[root].lines(w)...)
 	}
 	return lines
 }

@@ -109,7 +109,12 @@ func consoleFinding(t *testing.T, c *virtual.Cluster, m, at *virtual.Member) (co
 		strings.NewReader("{}"))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, response.Body.Close()) }()
-	var shown struct{ Findings []doctor.Finding }
+	var shown struct {
+		Findings []struct {
+			Code, Where string
+			Severe      bool
+		}
+	}
 	require.NoError(t, json.NewDecoder(response.Body).Decode(&shown))
 	for _, f := range shown.Findings {
 		if f.Where == m.Name && f.Severe {

@@ -74,7 +74,7 @@ func TestAForgottenCompactionEndsInNoSpace(t *testing.T) {
 		f := s.findingOf("alarm-nospace")
 		require.Contains(t, f.Where, small.Name)
 		require.Contains(t, f.What, "of the memory")
-		require.Contains(t, f.Commands[0], "cairn compaction")
+		require.Contains(t, f.Commands[0].String(), "cairn compaction")
 
 		// Neither a restart nor an operator without a compaction gets past the limit.
 		small.Crash()

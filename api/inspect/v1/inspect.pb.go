@@ -13,11 +13,12 @@
 package inspectpb
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -138,7 +139,7 @@ func (x Version_Ending) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Version_Ending.Descriptor instead.
 func (Version_Ending) EnumDescriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{21, 0}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{22, 0}
 }
 
 // Delivery says what has become of WatchersPage.newest.
@@ -194,7 +195,7 @@ func (x Watcher_Delivery) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Watcher_Delivery.Descriptor instead.
 func (Watcher_Delivery) EnumDescriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{24, 0}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{25, 0}
 }
 
 type ClusterRequest struct {
@@ -1024,6 +1025,7 @@ type Finding struct {
 	Advice        string                 `protobuf:"bytes,5,opt,name=advice,proto3" json:"advice,omitempty"`                                                                           // in English
 	Values        map[string]string      `protobuf:"bytes,6,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the figures of the sentence, for translations
 	Commands      []string               `protobuf:"bytes,7,rep,name=commands,proto3" json:"commands,omitempty"`                                                                       // what repairs it, to be pasted into a shell
+	CommandWords  []*Command             `protobuf:"bytes,8,rep,name=command_words,json=commandWords,proto3" json:"command_words,omitempty"`                                           // the same, for a client that quotes for its own shell
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1107,6 +1109,66 @@ func (x *Finding) GetCommands() []string {
 	return nil
 }
 
+func (x *Finding) GetCommandWords() []*Command {
+	if x != nil {
+		return x.CommandWords
+	}
+	return nil
+}
+
+// Command is a command for a person, before it is quoted for a shell.
+type Command struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Words         []string               `protobuf:"bytes,1,rep,name=words,proto3" json:"words,omitempty"`
+	Output        string                 `protobuf:"bytes,2,opt,name=output,proto3" json:"output,omitempty"` // the file that gets its standard output, or ""
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Command) Reset() {
+	*x = Command{}
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Command) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Command) ProtoMessage() {}
+
+func (x *Command) ProtoReflect() protoreflect.Message {
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Command.ProtoReflect.Descriptor instead.
+func (*Command) Descriptor() ([]byte, []int) {
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Command) GetWords() []string {
+	if x != nil {
+		return x.Words
+	}
+	return nil
+}
+
+func (x *Command) GetOutput() string {
+	if x != nil {
+		return x.Output
+	}
+	return ""
+}
+
 // Happening is an event in the life of the cluster, such as a new leader.
 type Happening struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1121,7 +1183,7 @@ type Happening struct {
 
 func (x *Happening) Reset() {
 	*x = Happening{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1133,7 +1195,7 @@ func (x *Happening) String() string {
 func (*Happening) ProtoMessage() {}
 
 func (x *Happening) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1146,7 +1208,7 @@ func (x *Happening) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Happening.ProtoReflect.Descriptor instead.
 func (*Happening) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{8}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Happening) GetTime() int64 {
@@ -1199,7 +1261,7 @@ type TreeRequest struct {
 
 func (x *TreeRequest) Reset() {
 	*x = TreeRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1273,7 @@ func (x *TreeRequest) String() string {
 func (*TreeRequest) ProtoMessage() {}
 
 func (x *TreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1286,7 @@ func (x *TreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRequest.ProtoReflect.Descriptor instead.
 func (*TreeRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{9}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TreeRequest) GetPrefix() []byte {
@@ -1292,7 +1354,7 @@ type TreePage struct {
 
 func (x *TreePage) Reset() {
 	*x = TreePage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1366,7 @@ func (x *TreePage) String() string {
 func (*TreePage) ProtoMessage() {}
 
 func (x *TreePage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1379,7 @@ func (x *TreePage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreePage.ProtoReflect.Descriptor instead.
 func (*TreePage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{10}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TreePage) GetChildren() []*Child {
@@ -1393,7 +1455,7 @@ type Child struct {
 
 func (x *Child) Reset() {
 	*x = Child{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1467,7 @@ func (x *Child) String() string {
 func (*Child) ProtoMessage() {}
 
 func (x *Child) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1480,7 @@ func (x *Child) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Child.ProtoReflect.Descriptor instead.
 func (*Child) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{11}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Child) GetName() []byte {
@@ -1495,7 +1557,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1507,7 +1569,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1520,7 +1582,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{12}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Rate) GetPerSecond() float64 {
@@ -1558,7 +1620,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1632,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1645,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{13}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *KeysRequest) GetKey() []byte {
@@ -1641,7 +1703,7 @@ type KeysPage struct {
 
 func (x *KeysPage) Reset() {
 	*x = KeysPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1653,7 +1715,7 @@ func (x *KeysPage) String() string {
 func (*KeysPage) ProtoMessage() {}
 
 func (x *KeysPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1666,7 +1728,7 @@ func (x *KeysPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysPage.ProtoReflect.Descriptor instead.
 func (*KeysPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{14}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *KeysPage) GetRows() []*Row {
@@ -1718,7 +1780,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1730,7 +1792,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1743,7 +1805,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{15}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Row) GetKey() []byte {
@@ -1802,7 +1864,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1814,7 +1876,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1827,7 +1889,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{16}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SearchRequest) GetKey() []byte {
@@ -1885,7 +1947,7 @@ type SearchBatch struct {
 
 func (x *SearchBatch) Reset() {
 	*x = SearchBatch{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1897,7 +1959,7 @@ func (x *SearchBatch) String() string {
 func (*SearchBatch) ProtoMessage() {}
 
 func (x *SearchBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1910,7 +1972,7 @@ func (x *SearchBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchBatch.ProtoReflect.Descriptor instead.
 func (*SearchBatch) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{17}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SearchBatch) GetHits() []*Hit {
@@ -1959,7 +2021,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1971,7 +2033,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1984,7 +2046,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{18}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Hit) GetRow() *Row {
@@ -2023,7 +2085,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2035,7 +2097,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2048,7 +2110,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{19}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *HistoryRequest) GetKey() []byte {
@@ -2097,7 +2159,7 @@ type HistoryPage struct {
 
 func (x *HistoryPage) Reset() {
 	*x = HistoryPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2109,7 +2171,7 @@ func (x *HistoryPage) String() string {
 func (*HistoryPage) ProtoMessage() {}
 
 func (x *HistoryPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2122,7 +2184,7 @@ func (x *HistoryPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryPage.ProtoReflect.Descriptor instead.
 func (*HistoryPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{20}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *HistoryPage) GetVersions() []*Version {
@@ -2166,7 +2228,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2178,7 +2240,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2191,7 +2253,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{21}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Version) GetRevision() int64 {
@@ -2289,7 +2351,7 @@ type WatchersRequest struct {
 
 func (x *WatchersRequest) Reset() {
 	*x = WatchersRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2363,7 @@ func (x *WatchersRequest) String() string {
 func (*WatchersRequest) ProtoMessage() {}
 
 func (x *WatchersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2314,7 +2376,7 @@ func (x *WatchersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchersRequest.ProtoReflect.Descriptor instead.
 func (*WatchersRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{22}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WatchersRequest) GetKey() []byte {
@@ -2350,7 +2412,7 @@ type WatchersPage struct {
 
 func (x *WatchersPage) Reset() {
 	*x = WatchersPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2362,7 +2424,7 @@ func (x *WatchersPage) String() string {
 func (*WatchersPage) ProtoMessage() {}
 
 func (x *WatchersPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2375,7 +2437,7 @@ func (x *WatchersPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchersPage.ProtoReflect.Descriptor instead.
 func (*WatchersPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{23}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *WatchersPage) GetWatchers() []*Watcher {
@@ -2423,7 +2485,7 @@ type Watcher struct {
 
 func (x *Watcher) Reset() {
 	*x = Watcher{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2497,7 @@ func (x *Watcher) String() string {
 func (*Watcher) ProtoMessage() {}
 
 func (x *Watcher) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2510,7 @@ func (x *Watcher) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watcher.ProtoReflect.Descriptor instead.
 func (*Watcher) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{24}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Watcher) GetMember() string {
@@ -2526,7 +2588,7 @@ type LeasesRequest struct {
 
 func (x *LeasesRequest) Reset() {
 	*x = LeasesRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2538,7 +2600,7 @@ func (x *LeasesRequest) String() string {
 func (*LeasesRequest) ProtoMessage() {}
 
 func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2551,7 +2613,7 @@ func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesRequest.ProtoReflect.Descriptor instead.
 func (*LeasesRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{25}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LeasesRequest) GetId() int64 {
@@ -2592,7 +2654,7 @@ type LeasesPage struct {
 
 func (x *LeasesPage) Reset() {
 	*x = LeasesPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2604,7 +2666,7 @@ func (x *LeasesPage) String() string {
 func (*LeasesPage) ProtoMessage() {}
 
 func (x *LeasesPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2617,7 +2679,7 @@ func (x *LeasesPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesPage.ProtoReflect.Descriptor instead.
 func (*LeasesPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{26}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LeasesPage) GetLeases() []*Lease {
@@ -2648,7 +2710,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2660,7 +2722,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2673,7 +2735,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{27}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Lease) GetId() int64 {
@@ -2728,7 +2790,7 @@ type EventsRequest struct {
 
 func (x *EventsRequest) Reset() {
 	*x = EventsRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2740,7 +2802,7 @@ func (x *EventsRequest) String() string {
 func (*EventsRequest) ProtoMessage() {}
 
 func (x *EventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2753,7 +2815,7 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{28}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *EventsRequest) GetRanges() []*Interval {
@@ -2780,7 +2842,7 @@ type Interval struct {
 
 func (x *Interval) Reset() {
 	*x = Interval{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2854,7 @@ func (x *Interval) String() string {
 func (*Interval) ProtoMessage() {}
 
 func (x *Interval) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2867,7 @@ func (x *Interval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Interval.ProtoReflect.Descriptor instead.
 func (*Interval) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{29}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Interval) GetKey() []byte {
@@ -2834,7 +2896,7 @@ type EventBatch struct {
 
 func (x *EventBatch) Reset() {
 	*x = EventBatch{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2846,7 +2908,7 @@ func (x *EventBatch) String() string {
 func (*EventBatch) ProtoMessage() {}
 
 func (x *EventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2859,7 +2921,7 @@ func (x *EventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventBatch.ProtoReflect.Descriptor instead.
 func (*EventBatch) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{30}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *EventBatch) GetChanges() []*Change {
@@ -2905,7 +2967,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2917,7 +2979,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2930,7 +2992,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{31}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Change) GetTime() int64 {
@@ -2995,7 +3057,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3007,7 +3069,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3020,7 +3082,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{32}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AccessRequest) GetUser() string {
@@ -3074,7 +3136,7 @@ type AccessAnswer struct {
 
 func (x *AccessAnswer) Reset() {
 	*x = AccessAnswer{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3086,7 +3148,7 @@ func (x *AccessAnswer) String() string {
 func (*AccessAnswer) ProtoMessage() {}
 
 func (x *AccessAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3099,7 +3161,7 @@ func (x *AccessAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessAnswer.ProtoReflect.Descriptor instead.
 func (*AccessAnswer) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{33}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AccessAnswer) GetAllowed() bool {
@@ -3168,7 +3230,7 @@ type UserGrant struct {
 
 func (x *UserGrant) Reset() {
 	*x = UserGrant{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3180,7 +3242,7 @@ func (x *UserGrant) String() string {
 func (*UserGrant) ProtoMessage() {}
 
 func (x *UserGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3193,7 +3255,7 @@ func (x *UserGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGrant.ProtoReflect.Descriptor instead.
 func (*UserGrant) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{34}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UserGrant) GetUser() string {
@@ -3222,7 +3284,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3234,7 +3296,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3247,7 +3309,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{35}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Grant) GetRole() string {
@@ -3293,7 +3355,7 @@ type AuditRequest struct {
 
 func (x *AuditRequest) Reset() {
 	*x = AuditRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[36]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3305,7 +3367,7 @@ func (x *AuditRequest) String() string {
 func (*AuditRequest) ProtoMessage() {}
 
 func (x *AuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[36]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3318,7 +3380,7 @@ func (x *AuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRequest.ProtoReflect.Descriptor instead.
 func (*AuditRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{36}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AuditRequest) GetKey() []byte {
@@ -3382,7 +3444,7 @@ type AuditPage struct {
 
 func (x *AuditPage) Reset() {
 	*x = AuditPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[37]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3456,7 @@ func (x *AuditPage) String() string {
 func (*AuditPage) ProtoMessage() {}
 
 func (x *AuditPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[37]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3469,7 @@ func (x *AuditPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditPage.ProtoReflect.Descriptor instead.
 func (*AuditPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{37}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AuditPage) GetLines() []string {
@@ -3527,7 +3589,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x06failed\x18\t \x03(\x02R\x06failed\x12\x10\n" +
 	"\x03cpu\x18\n" +
 	" \x03(\x02R\x03cpu\x12\x16\n" +
-	"\x06memory\x18\v \x03(\x03R\x06memory\"\x8d\x02\n" +
+	"\x06memory\x18\v \x03(\x03R\x06memory\"\xcd\x02\n" +
 	"\aFinding\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06severe\x18\x02 \x01(\bR\x06severe\x12\x14\n" +
@@ -3535,10 +3597,14 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x04what\x18\x04 \x01(\tR\x04what\x12\x16\n" +
 	"\x06advice\x18\x05 \x01(\tR\x06advice\x12=\n" +
 	"\x06values\x18\x06 \x03(\v2%.cairn.inspect.v1.Finding.ValuesEntryR\x06values\x12\x1a\n" +
-	"\bcommands\x18\a \x03(\tR\bcommands\x1a9\n" +
+	"\bcommands\x18\a \x03(\tR\bcommands\x12>\n" +
+	"\rcommand_words\x18\b \x03(\v2\x19.cairn.inspect.v1.CommandR\fcommandWords\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd9\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"7\n" +
+	"\aCommand\x12\x14\n" +
+	"\x05words\x18\x01 \x03(\tR\x05words\x12\x16\n" +
+	"\x06output\x18\x02 \x01(\tR\x06output\"\xd9\x01\n" +
 	"\tHappening\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x14\n" +
@@ -3784,7 +3850,7 @@ func file_api_inspect_v1_inspect_proto_rawDescGZIP() []byte {
 }
 
 var file_api_inspect_v1_inspect_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_api_inspect_v1_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_api_inspect_v1_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_api_inspect_v1_inspect_proto_goTypes = []any{
 	(Order)(0),              // 0: cairn.inspect.v1.Order
 	(Version_Ending)(0),     // 1: cairn.inspect.v1.Version.Ending
@@ -3797,96 +3863,98 @@ var file_api_inspect_v1_inspect_proto_goTypes = []any{
 	(*Series)(nil),          // 8: cairn.inspect.v1.Series
 	(*Timeline)(nil),        // 9: cairn.inspect.v1.Timeline
 	(*Finding)(nil),         // 10: cairn.inspect.v1.Finding
-	(*Happening)(nil),       // 11: cairn.inspect.v1.Happening
-	(*TreeRequest)(nil),     // 12: cairn.inspect.v1.TreeRequest
-	(*TreePage)(nil),        // 13: cairn.inspect.v1.TreePage
-	(*Child)(nil),           // 14: cairn.inspect.v1.Child
-	(*Rate)(nil),            // 15: cairn.inspect.v1.Rate
-	(*KeysRequest)(nil),     // 16: cairn.inspect.v1.KeysRequest
-	(*KeysPage)(nil),        // 17: cairn.inspect.v1.KeysPage
-	(*Row)(nil),             // 18: cairn.inspect.v1.Row
-	(*SearchRequest)(nil),   // 19: cairn.inspect.v1.SearchRequest
-	(*SearchBatch)(nil),     // 20: cairn.inspect.v1.SearchBatch
-	(*Hit)(nil),             // 21: cairn.inspect.v1.Hit
-	(*HistoryRequest)(nil),  // 22: cairn.inspect.v1.HistoryRequest
-	(*HistoryPage)(nil),     // 23: cairn.inspect.v1.HistoryPage
-	(*Version)(nil),         // 24: cairn.inspect.v1.Version
-	(*WatchersRequest)(nil), // 25: cairn.inspect.v1.WatchersRequest
-	(*WatchersPage)(nil),    // 26: cairn.inspect.v1.WatchersPage
-	(*Watcher)(nil),         // 27: cairn.inspect.v1.Watcher
-	(*LeasesRequest)(nil),   // 28: cairn.inspect.v1.LeasesRequest
-	(*LeasesPage)(nil),      // 29: cairn.inspect.v1.LeasesPage
-	(*Lease)(nil),           // 30: cairn.inspect.v1.Lease
-	(*EventsRequest)(nil),   // 31: cairn.inspect.v1.EventsRequest
-	(*Interval)(nil),        // 32: cairn.inspect.v1.Interval
-	(*EventBatch)(nil),      // 33: cairn.inspect.v1.EventBatch
-	(*Change)(nil),          // 34: cairn.inspect.v1.Change
-	(*AccessRequest)(nil),   // 35: cairn.inspect.v1.AccessRequest
-	(*AccessAnswer)(nil),    // 36: cairn.inspect.v1.AccessAnswer
-	(*UserGrant)(nil),       // 37: cairn.inspect.v1.UserGrant
-	(*Grant)(nil),           // 38: cairn.inspect.v1.Grant
-	(*AuditRequest)(nil),    // 39: cairn.inspect.v1.AuditRequest
-	(*AuditPage)(nil),       // 40: cairn.inspect.v1.AuditPage
-	nil,                     // 41: cairn.inspect.v1.Finding.ValuesEntry
-	nil,                     // 42: cairn.inspect.v1.Happening.ValuesEntry
+	(*Command)(nil),         // 11: cairn.inspect.v1.Command
+	(*Happening)(nil),       // 12: cairn.inspect.v1.Happening
+	(*TreeRequest)(nil),     // 13: cairn.inspect.v1.TreeRequest
+	(*TreePage)(nil),        // 14: cairn.inspect.v1.TreePage
+	(*Child)(nil),           // 15: cairn.inspect.v1.Child
+	(*Rate)(nil),            // 16: cairn.inspect.v1.Rate
+	(*KeysRequest)(nil),     // 17: cairn.inspect.v1.KeysRequest
+	(*KeysPage)(nil),        // 18: cairn.inspect.v1.KeysPage
+	(*Row)(nil),             // 19: cairn.inspect.v1.Row
+	(*SearchRequest)(nil),   // 20: cairn.inspect.v1.SearchRequest
+	(*SearchBatch)(nil),     // 21: cairn.inspect.v1.SearchBatch
+	(*Hit)(nil),             // 22: cairn.inspect.v1.Hit
+	(*HistoryRequest)(nil),  // 23: cairn.inspect.v1.HistoryRequest
+	(*HistoryPage)(nil),     // 24: cairn.inspect.v1.HistoryPage
+	(*Version)(nil),         // 25: cairn.inspect.v1.Version
+	(*WatchersRequest)(nil), // 26: cairn.inspect.v1.WatchersRequest
+	(*WatchersPage)(nil),    // 27: cairn.inspect.v1.WatchersPage
+	(*Watcher)(nil),         // 28: cairn.inspect.v1.Watcher
+	(*LeasesRequest)(nil),   // 29: cairn.inspect.v1.LeasesRequest
+	(*LeasesPage)(nil),      // 30: cairn.inspect.v1.LeasesPage
+	(*Lease)(nil),           // 31: cairn.inspect.v1.Lease
+	(*EventsRequest)(nil),   // 32: cairn.inspect.v1.EventsRequest
+	(*Interval)(nil),        // 33: cairn.inspect.v1.Interval
+	(*EventBatch)(nil),      // 34: cairn.inspect.v1.EventBatch
+	(*Change)(nil),          // 35: cairn.inspect.v1.Change
+	(*AccessRequest)(nil),   // 36: cairn.inspect.v1.AccessRequest
+	(*AccessAnswer)(nil),    // 37: cairn.inspect.v1.AccessAnswer
+	(*UserGrant)(nil),       // 38: cairn.inspect.v1.UserGrant
+	(*Grant)(nil),           // 39: cairn.inspect.v1.Grant
+	(*AuditRequest)(nil),    // 40: cairn.inspect.v1.AuditRequest
+	(*AuditPage)(nil),       // 41: cairn.inspect.v1.AuditPage
+	nil,                     // 42: cairn.inspect.v1.Finding.ValuesEntry
+	nil,                     // 43: cairn.inspect.v1.Happening.ValuesEntry
 }
 var file_api_inspect_v1_inspect_proto_depIdxs = []int32{
 	7,  // 0: cairn.inspect.v1.ClusterReport.members:type_name -> cairn.inspect.v1.Member
 	10, // 1: cairn.inspect.v1.ClusterReport.findings:type_name -> cairn.inspect.v1.Finding
-	11, // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
+	12, // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
 	9,  // 3: cairn.inspect.v1.ClusterReport.timelines:type_name -> cairn.inspect.v1.Timeline
 	5,  // 4: cairn.inspect.v1.ClusterReport.reserves:type_name -> cairn.inspect.v1.Reserves
 	6,  // 5: cairn.inspect.v1.Reserves.joiners:type_name -> cairn.inspect.v1.Joiner
 	8,  // 6: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
-	41, // 7: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
-	42, // 8: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
-	0,  // 9: cairn.inspect.v1.TreeRequest.order:type_name -> cairn.inspect.v1.Order
-	14, // 10: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
-	14, // 11: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
-	14, // 12: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
-	15, // 13: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
-	15, // 14: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
-	18, // 15: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
-	21, // 16: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
-	18, // 17: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
-	24, // 18: cairn.inspect.v1.HistoryRequest.of:type_name -> cairn.inspect.v1.Version
-	24, // 19: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
-	1,  // 20: cairn.inspect.v1.Version.ending:type_name -> cairn.inspect.v1.Version.Ending
-	27, // 21: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
-	2,  // 22: cairn.inspect.v1.Watcher.delivery:type_name -> cairn.inspect.v1.Watcher.Delivery
-	30, // 23: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
-	32, // 24: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
-	34, // 25: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
-	38, // 26: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
-	37, // 27: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
-	32, // 28: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
-	32, // 29: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
-	38, // 30: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
-	3,  // 31: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
-	12, // 32: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
-	16, // 33: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
-	19, // 34: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
-	22, // 35: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
-	25, // 36: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
-	28, // 37: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
-	31, // 38: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
-	35, // 39: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
-	39, // 40: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
-	4,  // 41: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
-	13, // 42: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
-	17, // 43: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
-	20, // 44: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
-	23, // 45: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
-	26, // 46: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
-	29, // 47: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
-	33, // 48: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
-	36, // 49: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
-	40, // 50: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
-	41, // [41:51] is the sub-list for method output_type
-	31, // [31:41] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	42, // 7: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
+	11, // 8: cairn.inspect.v1.Finding.command_words:type_name -> cairn.inspect.v1.Command
+	43, // 9: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
+	0,  // 10: cairn.inspect.v1.TreeRequest.order:type_name -> cairn.inspect.v1.Order
+	15, // 11: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
+	15, // 12: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
+	15, // 13: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
+	16, // 14: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
+	16, // 15: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
+	19, // 16: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
+	22, // 17: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
+	19, // 18: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
+	25, // 19: cairn.inspect.v1.HistoryRequest.of:type_name -> cairn.inspect.v1.Version
+	25, // 20: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
+	1,  // 21: cairn.inspect.v1.Version.ending:type_name -> cairn.inspect.v1.Version.Ending
+	28, // 22: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
+	2,  // 23: cairn.inspect.v1.Watcher.delivery:type_name -> cairn.inspect.v1.Watcher.Delivery
+	31, // 24: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
+	33, // 25: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
+	35, // 26: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
+	39, // 27: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
+	38, // 28: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
+	33, // 29: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
+	33, // 30: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
+	39, // 31: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
+	3,  // 32: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
+	13, // 33: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
+	17, // 34: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
+	20, // 35: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
+	23, // 36: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
+	26, // 37: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
+	29, // 38: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
+	32, // 39: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
+	36, // 40: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
+	40, // 41: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
+	4,  // 42: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
+	14, // 43: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
+	18, // 44: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
+	21, // 45: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
+	24, // 46: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
+	27, // 47: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
+	30, // 48: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
+	34, // 49: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
+	37, // 50: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
+	41, // 51: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
+	42, // [42:52] is the sub-list for method output_type
+	32, // [32:42] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_api_inspect_v1_inspect_proto_init() }
@@ -3900,7 +3968,7 @@ func file_api_inspect_v1_inspect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_inspect_v1_inspect_proto_rawDesc), len(file_api_inspect_v1_inspect_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   40,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -8,7 +8,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
-const disarm = "cairn alarm disarm"
+var disarm = words.Cairn("alarm", "disarm")
 
 func (j *judge) raised() []string { return survey.NewestAlarms(j.reports) }
 
@@ -23,7 +23,7 @@ func (j *judge) alarms() {
 			What:     "alarm " + a,
 			Advice:   "remove the cause, then end the alarm",
 			Values:   values{"alarm": a},
-			Commands: []string{disarm},
+			Commands: []words.Command{disarm},
 		}
 		if kind, member, _ := strings.Cut(a, survey.Alarm("", "")); kind == "CORRUPT" {
 			j.corrupt(&f, member)
@@ -37,19 +37,20 @@ func (j *judge) corrupt(f *Finding, member string) {
 	if !slices.ContainsFunc(j.members, func(m survey.Member) bool { return m.ID == member }) {
 		f.What += ", which is not in the cluster"
 		f.Advice = "compare the members with `cairn endpoint hashkv --cluster`. Heal those " +
-			"that differ from the one that you trust, then run `" + disarm + "`"
+			"that differ from the one that you trust, then run `" + disarm.String() + "`"
 		f.Commands = nil
 		return
 	}
 	f.Member, j.hindered[member] = member, true
 	f.What = "its data are damaged, or differ from those of the others: " + f.What
 	f.Advice = "check its disk, and heal it: that copies the data of another member"
-	f.Commands = []string{"cairn member heal --endpoints " + words.ShellWord(j.endpoint(member))}
+	f.Commands = []words.Command{words.Cairn("member", "heal", "--endpoints", j.endpoint(member))}
 	if len(j.members) == 1 {
 		f.Advice = "do not stop it: its memory may have the last readable copy of the data. " +
 			"Save the keys on another disk first, then rescue it (docs/guide/damaged-data.md)"
-		f.Commands = []string{"cairn dump " + words.ShellWord("") + " --endpoints " +
-			words.ShellWord(j.endpoint(member)) + " > rescued.jsonl"}
+		dump := words.Cairn("dump", "", "--endpoints", j.endpoint(member))
+		dump.Output = "rescued.jsonl"
+		f.Commands = []words.Command{dump}
 		f.Values["alone"] = "true"
 	}
 }

@@ -121,8 +121,8 @@ func (j *judge) archiveUpkeep(leader *survey.Report) {
 			What:   "a restore will ask for a timeline, because this cluster does not continue " + forks,
 			Advice: "compare the timelines, and retire those whose writes nobody needs",
 			Values: values{"timelines": forks},
-			Commands: []string{"cairn archive status " + words.ShellWord(a.URL) +
-				" --archive-key-file " + words.ShellWord(a.KeyFile)},
+			Commands: []words.Command{
+				words.Cairn("archive", "status", a.URL, "--archive-key-file", a.KeyFile)},
 		})
 	}
 }

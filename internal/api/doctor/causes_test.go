@@ -81,12 +81,12 @@ func TestAdviceForSpaceDoesNoHarm(t *testing.T) {
 	require.Regexp(t, "^compact", Judge(v, now)[0].Advice, "the history is not known")
 
 	v[1].Report.History = &survey.History{Revision: 100}
-	require.Contains(t, Judge(v, now)[0].Commands[0], "compaction 90 ")
+	require.Contains(t, Judge(v, now)[0].Commands[0].String(), "compaction 90 ")
 	v[1].Report.History.Automatic = true
 	require.Empty(t, Judge(v, now)[0].Commands)
 
 	v[0].Report.Alarms = []string{survey.Alarm("NOSPACE", "1")}
 	require.Contains(t, Judge(v, now)[0].Commands, disarm)
 	v[0].Report.Alarms = append(v[0].Report.Alarms, survey.Alarm("CORRUPT", "2"))
-	require.NotContains(t, fmt.Sprint(Judge(v, now)), disarm)
+	require.NotContains(t, fmt.Sprint(Judge(v, now)), disarm.String())
 }

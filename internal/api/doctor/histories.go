@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
@@ -125,7 +126,7 @@ func (j *judge) moves() {
 			What:     fmt.Sprintf("has the peer URL %s, but the list of members has %s", to, from),
 			Advice:   "update the list",
 			Values:   values{"listed": from, "actual": to},
-			Commands: []string{r.Move.Command(r.Member)},
+			Commands: []words.Command{r.Move.Command(r.Member)},
 		}
 		if !slices.ContainsFunc(j.reports, func(r *survey.Report) bool { return r.Leader != "" }) {
 			f.Advice += ". That needs a quorum: first start each member with all new peer URLs " +

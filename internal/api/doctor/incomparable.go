@@ -17,8 +17,8 @@ func (j *judge) incomparable() {
 				Member: id,
 				What:   "has missed several comparisons in a row: nobody knows if its data are right",
 				Advice: "check its log and its peer URL, and compare it yourself",
-				Commands: []string{"cairn ctl check --against " + words.ShellWord(j.endpoint(id)) +
-					" --endpoints " + words.ShellWord(j.endpoint(r.Member))},
+				Commands: []words.Command{words.Cairn("ctl", "check",
+					"--against", j.endpoint(id), "--endpoints", j.endpoint(r.Member))},
 			})
 		}
 	}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -20,5 +21,5 @@ func TestAMemberThatNobodyCouldCompareIsNamedOnce(t *testing.T) {
 	j.incomparable()
 	require.Len(t, j.found, 1)
 	require.True(t, j.found[0].Severe)
-	require.Equal(t, []string{"cairn ctl check --against c --endpoints a"}, j.found[0].Commands)
+	require.Equal(t, "[cairn ctl check --against c --endpoints a]", fmt.Sprint(j.found[0].Commands))
 }

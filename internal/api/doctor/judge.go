@@ -7,11 +7,13 @@ package doctor
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"sort"
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/survey"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -27,7 +29,7 @@ type Finding struct {
 	// Values has the figures in What, for translations.
 	Values map[string]string `json:"values,omitempty"`
 	// Commands repair the problem, or do its first step. Each can be pasted into a shell.
-	Commands []string `json:"commands,omitempty"`
+	Commands []words.Command `json:"commands,omitempty"`
 
 	user string // for NameUsers
 }
@@ -105,7 +107,7 @@ func Merge(found []Finding) (out []Finding) {
 	for _, f := range found {
 		i := slices.IndexFunc(out, func(o Finding) bool {
 			return o.Code == f.Code && o.Severe == f.Severe && o.Advice == f.Advice &&
-				slices.Equal(o.Commands, f.Commands) &&
+				reflect.DeepEqual(o.Commands, f.Commands) &&
 				(o.What == f.What || f.Code == "open-peer-port") // its text has an address
 		})
 		if i < 0 {
@@ -341,7 +343,7 @@ func (j *judge) member(r *survey.Report) {
 			Advice: "give all members the same --cluster-secret-file (`cairn secret new`); " +
 				"docs/guide/tls.md has the steps for a running cluster",
 			Values:   values{"risk": risk},
-			Commands: []string{"cairn secret new"},
+			Commands: []words.Command{words.Cairn("secret", "new")},
 		})
 	}
 	j.learner(r)

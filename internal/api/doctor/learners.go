@@ -43,8 +43,8 @@ func (j *judge) damagedLearners() {
 			What:   "is a learner whose data are damaged, or differ from those of the voters",
 			Advice: "the voters go on. Check its disk, and remove it. It can join again with an " +
 				"empty data directory",
-			Commands: []string{
-				"cairn member remove " + r.Member + " --endpoints " + words.ShellWord(j.voter())},
+			Commands: []words.Command{
+				words.Cairn("member", "remove", r.Member, "--endpoints", j.voter())},
 		})
 	}
 }
@@ -75,8 +75,8 @@ func (j *judge) learner(r *survey.Report) {
 			What:   "is a learner beside etcd: it has no vote, and raises no alarm",
 			Advice: "compare it with a voter, and remove it when you have seen enough " +
 				"(docs/guide/beside-etcd.md)",
-			Commands: []string{"cairn ctl check --against " + words.ShellWord(j.endpoint(r.Member)) +
-				" --endpoints " + words.ShellWord(j.voter())},
+			Commands: []words.Command{words.Cairn("ctl", "check",
+				"--against", j.endpoint(r.Member), "--endpoints", j.voter())},
 		})
 	default:
 		j.add(Finding{
@@ -84,7 +84,7 @@ func (j *judge) learner(r *survey.Report) {
 			Member:   r.Member,
 			What:     "is a learner: it has no vote",
 			Advice:   "promote it with `member promote` when it has caught up",
-			Commands: []string{"cairn member promote " + r.Member},
+			Commands: []words.Command{words.Cairn("member", "promote", r.Member)},
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
@@ -155,7 +156,7 @@ func notStarted(m survey.Member) Finding {
 		Severe:   !m.Learner,
 		What:     "was added and has never been started",
 		Advice:   "start it or remove it",
-		Commands: []string{"cairn member remove " + m.ID},
+		Commands: []words.Command{words.Cairn("member", "remove", m.ID)},
 	}
 	if !m.Learner {
 		f.Advice += ", because it counts for the majority"

@@ -39,8 +39,8 @@ func (j *judge) quarantined() {
 		})
 		// A missing member may still side with this one, and the quorum may need this one's vote.
 		if sound >= 0 && len(j.reports) == len(j.members) {
-			f.Commands = []string{"cairn member remove " + r.Member + " --endpoints " +
-				words.ShellWord(j.endpoint(j.reports[sound].Member))}
+			f.Commands = []words.Command{words.Cairn("member", "remove", r.Member,
+				"--endpoints", j.endpoint(j.reports[sound].Member))}
 		}
 		j.add(f)
 	}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -23,7 +24,7 @@ func TestAQuarantinedMemberIsRemovedOnlyWhileAllRun(t *testing.T) {
 			return f.Code != "quarantined"
 		})
 		require.Len(t, found, 1)
-		require.Equal(t, want, found[0].Commands)
+		require.Equal(t, fmt.Sprint(want), fmt.Sprint(found[0].Commands))
 	}
 }
 

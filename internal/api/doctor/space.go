@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
@@ -14,9 +15,10 @@ const (
 	// historyLimit is the size from which on a history needs compaction, or a quarter of the quota.
 	historyLimit = 512 << 20
 
-	defragment = "cairn defrag --cluster --command-timeout 1h"
 	alarmStops = "alarm NOSPACE stops all writes: "
 )
+
+var defragment = words.Cairn("defrag", "--cluster", "--command-timeout", "1h")
 
 // quotaFilled is the part of the quota that is used.
 func quotaFilled(r *survey.Report) float64 {
@@ -103,13 +105,13 @@ func (j *judge) noSpace(f Finding, fullest *survey.Report, alarm string) {
 		thenDisarm(&f)
 	default:
 		f.Advice, f.Values["cause"] = "there is space again: end the alarm", "ended"
-		f.Commands = []string{disarm}
+		f.Commands = []words.Command{disarm}
 	}
 	j.add(f)
 }
 
 func thenDisarm(f *Finding) {
-	f.Advice += ". Then run `" + disarm + "`"
+	f.Advice += ". Then run `" + disarm.String() + "`"
 	if f.Commands != nil {
 		f.Commands = append(f.Commands, disarm)
 	}
@@ -118,7 +120,7 @@ func thenDisarm(f *Finding) {
 // makeRoom adds what fills a database, and what helps.
 func makeRoom(f *Finding, r *survey.Report) {
 	if r.Server == survey.Etcd && r.InUse < r.Size/2 {
-		f.Advice, f.Commands = "defragment: most of the file is free", []string{defragment}
+		f.Advice, f.Commands = "defragment: most of the file is free", []words.Command{defragment}
 		return
 	}
 	if r.History == nil {
@@ -150,7 +152,7 @@ func makeRoom(f *Finding, r *survey.Report) {
 }
 
 // compaction returns the command that compacts the history, or nothing if that is done.
-func compaction(h *survey.History, all bool) []string {
+func compaction(h *survey.History, all bool) []words.Command {
 	upTo := h.Revision
 	if !all {
 		upTo -= (upTo - h.Compacted) / 10 // watchers may need the newest revisions
@@ -158,7 +160,8 @@ func compaction(h *survey.History, all bool) []string {
 	if upTo <= h.Compacted {
 		return nil
 	}
-	return []string{fmt.Sprintf("cairn compaction %d --physical --command-timeout 1h", upTo)}
+	return []words.Command{
+		words.Cairn("compaction", fmt.Sprint(upTo), "--physical", "--command-timeout", "1h")}
 }
 
 // fullBesideEtcd finds the members that refuse writes without an alarm. The steps space and memory

@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
 // FinishUpgrade is the command that raises the version of a cluster.
-const FinishUpgrade = "cairn ctl upgrade finish"
+var FinishUpgrade = words.Cairn("ctl", "upgrade", "finish")
 
 // OpenUpgrade returns the version of the cluster, and the highest one that all members support,
 // such as 3.6 and 3.7. open is true if the first one waits for FinishUpgrade. Both are empty if a
@@ -68,16 +69,18 @@ func (j *judge) upgrade() {
 			Code: "upgrade-open",
 			What: fmt.Sprintf("all members support version %s, and the cluster stays at %s, so "+
 				"that members of that version can join again", supported, now),
-			Advice:   "when you do not want to go back any more, run `" + FinishUpgrade + "`",
+			Advice: "when you do not want to go back any more, run `" +
+				FinishUpgrade.String() + "`",
 			Values:   values{"version": now, "supported": supported},
-			Commands: []string{FinishUpgrade},
+			Commands: []words.Command{FinishUpgrade},
 		})
 	} else if now != "" && OpenRollback(j.visits) {
 		j.add(Finding{
-			Code:     "upgrade-unfinished",
-			What:     Unfinished,
-			Advice:   "when you do not want to go back any more, run `" + FinishUpgrade + "`",
-			Commands: []string{FinishUpgrade},
+			Code: "upgrade-unfinished",
+			What: Unfinished,
+			Advice: "when you do not want to go back any more, run `" +
+				FinishUpgrade.String() + "`",
+			Commands: []words.Command{FinishUpgrade},
 		})
 	}
 }

@@ -144,8 +144,14 @@ func reservesOf(visits []survey.Visit) *inspectpb.Reserves {
 
 func findingsOf(found []doctor.Finding) (out []*inspectpb.Finding) {
 	for _, f := range found {
-		out = append(out, &inspectpb.Finding{Code: f.Code, Severe: f.Severe, Where: f.Where,
-			What: f.What, Advice: f.Advice, Values: f.Values, Commands: f.Commands})
+		shown := &inspectpb.Finding{Code: f.Code, Severe: f.Severe, Where: f.Where,
+			What: f.What, Advice: f.Advice, Values: f.Values}
+		for _, c := range f.Commands {
+			shown.Commands = append(shown.Commands, c.String())
+			shown.CommandWords = append(shown.CommandWords,
+				&inspectpb.Command{Words: c.Words, Output: c.Output})
+		}
+		out = append(out, shown)
 	}
 	return out
 }

@@ -98,6 +98,6 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 	out.leave(undo.LeaseEnded, done.Expired)
 	out.leave(undo.ChangedLater, done.Conflicts)
 	out.Written, out.Unsure, out.Revisions = done.Written, done.Unsure, done.Revisions.String()
-	out.Findings = findingsOf(plan)
+	out.Findings = plan.Findings(pageWording)
 	return out, nil
 }

@@ -147,13 +147,5 @@ func pausingCommand(plan *undo.Plan, at, previewed int64) string {
 	return strings.Join(lines, "; ")
 }
 
-// withoutFlags says in the words of the page what the checks say for the command line.
-var withoutFlags = strings.NewReplacer(undo.ListHint, "", "use --exclude", "do not tick it")
-
-func findingsOf(plan *undo.Plan) []string {
-	findings := plan.Findings(false)
-	for i, line := range findings {
-		findings[i] = withoutFlags.Replace(line)
-	}
-	return findings
-}
+// pageWording has no flags, because the page has a box to tick for each object.
+var pageWording = undo.Wording{Exclusion: "do not tick it"}

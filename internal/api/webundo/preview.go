@@ -68,7 +68,8 @@ func makePreview(ctx context.Context, s *session, q *request) (any, error) {
 		return nil, err
 	}
 	defer plan.Close()
-	out.Findings, out.Command = findingsOf(plan), pausingCommand(plan, q.At, s.revision)
+	out.Findings = plan.Findings(pageWording)
+	out.Command = pausingCommand(plan, q.At, s.revision)
 	return out, nil
 }
 

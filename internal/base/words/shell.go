@@ -105,22 +105,3 @@ func (sh Shell) Secret(variable string) string {
 	}
 	return `"${` + variable + `:?}"`
 }
-
-// anyWord matches a word with the quotes of either shell.
-var anyWord = regexp.MustCompile(`(?:"[^"]*"|'[^']*'|\\'|[^ ])+`)
-
-// Adopt quotes a command again that a member has written, perhaps on another system.
-func (sh Shell) Adopt(command string) string {
-	if sh == POSIX {
-		return command
-	}
-	return anyWord.ReplaceAllStringFunc(command, func(word string) string {
-		switch {
-		case len(word) > 1 && word[0] == '\'':
-			return sh.Word(strings.ReplaceAll(word[1:len(word)-1], `'\''`, "'"))
-		case harmless.MatchString(word) && word[0] != '-':
-			return sh.Word(word)
-		}
-		return word // a flag, a redirection, or a word from a member on Windows
-	})
-}

@@ -84,16 +84,3 @@ func TestFlagsPathsAndSecrets(t *testing.T) {
 		require.Equal(t, c[0], c[1])
 	}
 }
-
-func TestWindowsAdoptsTheCommandOfAnyMember(t *testing.T) {
-	command := func(sh Shell, text string) string {
-		return "cairn dump " + sh.Word(text) + " --endpoints " + sh.Word("a:1,b:2") + " > a.jsonl"
-	}
-	for _, text := range []string{"", "a", "a b", "ann's b", "'", "'a' 'b'", "a&b", "%a%", "$a b",
-		`a" b`, `C:\a`, `C:\a b`, "http://[::1]:2379"} {
-		want := command(Windows, text)
-		require.Equal(t, want, Windows.Adopt(command(POSIX, text)))
-		require.Equal(t, want, Windows.Adopt(want))
-		require.Equal(t, command(POSIX, text), POSIX.Adopt(command(POSIX, text)))
-	}
-}

@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/visitor"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
@@ -61,8 +61,8 @@ func (a *app) TellPromotion(cmd *cobra.Command, cfg *client.Config, learner uint
 	if !slices.ContainsFunc(visits, isEtcd) {
 		return
 	}
-	promote := []string{fmt.Sprintf("cairn member promote %x", learner)}
-	a.completeCommands(cmd, visits, []doctor.Finding{{Commands: promote}})
+	promote := words.Cairn("member", "promote", fmt.Sprintf("%x", learner))
 	_, _ = fmt.Fprintf(a.Stderr, "This cluster has an etcd, which promotes no learner by itself. "+
-		"If the new member has caught up and is still a learner, run:\n  %s\n", promote[0])
+		"If the new member has caught up and is still a learner, run:\n  %s\n",
+		a.completeCommand(cmd, visits, promote))
 }

@@ -40,7 +40,11 @@ func (a *app) doctorCommand() *cobra.Command {
 			found = doctor.NamePrefixes(found, func() []doctor.PrefixUse {
 				return a.prefixUses(cmd, cfg)
 			})
-			a.completeCommands(cmd, visits, found)
+			for _, f := range found {
+				for i, c := range f.Commands {
+					f.Commands[i] = a.completeCommand(cmd, visits, c)
+				}
+			}
 			if err := a.print(doctorView(visits, found)); err != nil {
 				return err
 			}

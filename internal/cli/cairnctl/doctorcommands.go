@@ -6,36 +6,32 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/survey"
 )
 
-// completeCommands makes the commands of findings reach the cluster that was examined. Without
-// that, they would go to the default endpoint, which may belong to another cluster.
-func (a *app) completeCommands(cmd *cobra.Command, visits []survey.Visit, found []doctor.Finding) {
+// completeCommand makes a command reach the cluster that was examined. Without that, it would go to
+// the default endpoint, which may belong to another cluster.
+func (a *app) completeCommand(
+	cmd *cobra.Command, visits []survey.Visit, c words.Command,
+) words.Command {
+	if c.Words[1] == "secret" || c.Words[1] == "archive" { // they ask no cluster
+		return c
+	}
 	endpoint := ""
 	for _, v := range visits {
 		if v.Report != nil && (endpoint == "" || v.Report.IsLeader) {
 			endpoint = v.Endpoint
 		}
 	}
-	for _, f := range found {
-		for i, command := range f.Commands {
-			if strings.HasPrefix(command, "cairn secret ") || // they ask no cluster
-				strings.HasPrefix(command, "cairn archive ") {
-				continue
-			}
-			if !strings.Contains(command, " --endpoints ") {
-				command += " --endpoints " + words.ShellWord(endpoint)
-			}
-			f.Commands[i] = command + a.typedCredentials(cmd)
-		}
+	if !slices.Contains(c.Words, "--endpoints") {
+		c = c.With("--endpoints", endpoint)
 	}
+	return c.With(a.typedCredentials(cmd)...)
 }
 
 // typedCredentials returns the flags for TLS and the user. It never has a password.
-func (a *app) typedCredentials(cmd *cobra.Command) (flags string) {
+func (a *app) typedCredentials(cmd *cobra.Command) (flags []string) {
 	for _, name := range []string{
 		"cacert", "cert", "key", "user", "insecure-transport", "insecure-skip-tls-verify",
 	} {
@@ -48,7 +44,7 @@ func (a *app) typedCredentials(cmd *cobra.Command) (flags string) {
 		if name == "user" && !cmd.Flag("password").Changed {
 			value, _, _ = strings.Cut(value, ":")
 		}
-		flags += " --" + name + "=" + words.ShellWord(value)
+		flags = append(flags, "--"+name+"="+value)
 	}
 	return flags
 }

@@ -39,9 +39,8 @@ members are more than one cluster.`,
 			slices.SortStableFunc(visits, func(v, w survey.Visit) int {
 				return cmp.Compare(nameOf(v), nameOf(w))
 			})
-			finish := []string{doctor.FinishUpgrade}
-			a.completeCommands(cmd, visits, []doctor.Finding{{Commands: finish}})
-			if err := a.print(a.statusLines(visits, spares, finish[0])); err != nil {
+			finish := a.completeCommand(cmd, visits, doctor.FinishUpgrade)
+			if err := a.print(a.statusLines(visits, spares, finish.String())); err != nil {
 				return err
 			}
 			hasTrouble := func(v survey.Visit) bool { return v.TroubleAmong(visits) != "" }

@@ -127,7 +127,7 @@ func (m *migration) run() error {
 	return nil
 }
 
-const finishLater = "When you do not want to go back any more, run: " + doctor.FinishUpgrade
+var finishLater = "When you do not want to go back any more, run: " + doctor.FinishUpgrade.String()
 
 // sayUpgrade tells the operator if the cluster keeps an older version.
 func (m *migration) sayUpgrade(visits []survey.Visit) {

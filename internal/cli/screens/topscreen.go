@@ -330,9 +330,9 @@ func (m *topScreen) findings() (out []string) {
 		}
 		out = append(out, wrap(sign, words.Shown(f.Where)+": "+words.Shown(f.What), m.width)...)
 		out = append(out, wrap("     ", words.Shown(f.Advice), m.width)...)
-		for _, c := range f.Commands {
-			c = words.LocalShell.Adopt(c)
-			out = append(out, wrap("     $ ", words.Shown(c), m.width)...)
+		for _, c := range f.CommandWords {
+			text := words.Command{Words: c.Words, Output: c.Output}.String()
+			out = append(out, wrap("     $ ", words.Shown(text), m.width)...)
 		}
 	}
 	if len(out) == 0 && m.last.cluster != nil {

@@ -67,7 +67,8 @@ func TestTopQuotesTheCommandOfAMemberForItsOwnShell(t *testing.T) {
 	words.LocalShell = words.Windows
 	m := &topScreen{width: 120}
 	l := topLook(m.question(0))
-	l.cluster.Findings[0].Commands = []string{"cairn archive status '/my archive'"}
+	l.cluster.Findings[0].CommandWords = []*inspectpb.Command{
+		{Words: []string{"cairn", "archive", "status", "/my archive"}}}
 	m.take(l)
 	require.Contains(t, strings.Join(m.findings(), "\n"), `cairn archive status "/my archive"`)
 }
@@ -78,7 +79,8 @@ func TestTopCutsNeitherClockNorFindings(t *testing.T) {
 		l := topLook(m.question(0))
 		f := l.cluster.Findings[0]
 		f.What, f.Advice = strings.Repeat("does not answer ", 20), strings.Repeat("键", 100)
-		f.Commands = []string{"cairn ctl " + strings.Repeat("--flag ", 20) + "last"}
+		command := "cairn ctl " + strings.Repeat("--flag ", 20) + "last"
+		f.CommandWords = []*inspectpb.Command{{Words: strings.Fields(command)}}
 		m.take(l)
 		m.press("d")
 		lines := m.lines()
@@ -87,7 +89,7 @@ func TestTopCutsNeitherClockNorFindings(t *testing.T) {
 			require.Less(t, runewidth.StringWidth(line), width, line)
 		}
 		all := strings.ReplaceAll(strings.Join(lines, ""), " ", "")
-		for _, text := range []string{f.What, f.Advice, f.Commands[0], "m3 does not answer"} {
+		for _, text := range []string{f.What, f.Advice, command, "m3 does not answer"} {
 			require.Contains(t, all, strings.ReplaceAll(text, " ", ""))
 		}
 

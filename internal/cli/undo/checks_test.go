@@ -144,7 +144,7 @@ func TestAFinishedJobDoesNotRunAgain(t *testing.T) {
 	remove(m, "jobs/shop/ran", "jobs/shop/cut", "rolebindings/shop/revoked")
 	m.CompactAll()
 	require.Regexp(t, "Left out: jobs/ran in shop: finished.*\n"+
-		"Warning: jobs/cut in shop will start again.*\n"+
+		"Warning: jobs/cut in shop will start again.* use --exclude.\n"+
 		"Warning: rolebindings/revoked in shop will grant", m.OK(undoShop+" --yes --at "+at))
 	require.False(t, has(m, "jobs/shop/ran"))
 	require.True(t, has(m, "jobs/shop/cut"))

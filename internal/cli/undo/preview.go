@@ -94,7 +94,9 @@ func (u *undo) summarizeLeases() {
 
 // report prints the findings that the user has not seen yet.
 func (u *undo) report() {
-	for _, line := range u.plan.Findings(u.listAll) {
+	wording := planner.Wording{ListAll: u.listAll, ListHint: " (--list names all)",
+		Exclusion: "use --exclude"}
+	for _, line := range u.plan.Findings(wording) {
 		if !slices.Contains(u.reported, line) {
 			u.reported = append(u.reported, line)
 			u.Note("%s", line)

@@ -83,6 +83,9 @@ const (
 // Subject stands for the names of the objects in a text. So equal findings can share a line.
 const Subject = "OBJECT"
 
+// Exclusion stands for the way to leave an object out, which only the reader's program knows.
+const Exclusion = "EXCLUSION"
+
 // Finding is the result of a check.
 type Finding struct {
 	Verdict Verdict

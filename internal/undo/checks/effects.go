@@ -69,7 +69,7 @@ func startsJob(c Change, in Cluster) []Finding {
 		return found
 	}
 	return append(find(Write, Subject, " will start again: the history shows no end. To prevent ",
-		"that, use --exclude"), mayEnd)
+		"that, ", Exclusion), mayEnd)
 }
 
 func startsCronJob(c Change, _ Cluster) []Finding {
@@ -100,7 +100,7 @@ func startsPod(c Change, in Cluster) []Finding {
 			return found
 		}
 		return find(Write, Subject, " will start again: the history shows no end. To prevent ",
-			"that, use --exclude")
+			"that, ", Exclusion)
 	}
 	return nil
 }
@@ -112,7 +112,8 @@ func grantsAccess(c Change, in Cluster) []Finding {
 		namespace.Name != "" && !in.Live(namespace).Stays() {
 		return nil
 	}
-	return find(Write, Subject, " will grant access again. If that was revoked on purpose, use --exclude")
+	return find(Write, Subject, " will grant access again. If that was revoked on purpose, ",
+		Exclusion)
 }
 
 func findsVolume(c Change, in Cluster) []Finding {

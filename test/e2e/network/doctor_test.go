@@ -164,13 +164,19 @@ func (p *patient) paste(command string) {
 	})
 }
 
+// printedFinding has the commands as the text that a person pastes.
+type printedFinding struct {
+	doctor.Finding
+	Commands []string `json:"commands"`
+}
+
 // findings runs the doctor. A busy machine really has slow disks and round trips, so those
 // findings count only for the member that a row has slowed down.
-func (p *patient) findings(c require.TestingT, row failure) ([]doctor.Finding, error) {
+func (p *patient) findings(c require.TestingT, row failure) ([]printedFinding, error) {
 	out, err := p.cairn("doctor", "-w", "json")
-	var all struct{ Findings []doctor.Finding }
+	var all struct{ Findings []printedFinding }
 	require.NoError(c, json.Unmarshal([]byte(out), &all), "%v", err)
-	return slices.DeleteFunc(all.Findings, func(f doctor.Finding) bool {
+	return slices.DeleteFunc(all.Findings, func(f printedFinding) bool {
 		return slices.Contains([]string{"slow-disk", "uneasy-disk", "far-member"}, f.Code) &&
 			(f.Code != row.code || !regexp.MustCompile(row.what).MatchString(f.Where+": "+f.What))
 	}), err
@@ -178,7 +184,7 @@ func (p *patient) findings(c require.TestingT, row failure) ([]doctor.Finding, e
 
 // awaitFinding waits, because members need some seconds to notice a silent failure. The finding
 // must then stay, while the effects of the failure appear.
-func (p *patient) awaitFinding(row failure) (f doctor.Finding) {
+func (p *patient) awaitFinding(row failure) (f printedFinding) {
 	looks, same := 2, 0
 	if *allFailures {
 		looks = 4
