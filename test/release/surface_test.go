@@ -80,13 +80,21 @@ func recorded(t *testing.T) facts {
 	return want
 }
 
+// isAccepted reports whether the breaks have a fact, or the command whose flag it is about.
+func isAccepted(breaks []string, fact string) bool {
+	kind, rest, _ := strings.Cut(fact, " ")
+	command, _, _ := strings.Cut(rest, " -")
+	ofFlag := kind == "flag" || kind == "type" || kind == "default"
+	return slices.Contains(breaks, fact) || (ofFlag && slices.Contains(breaks, "command "+command))
+}
+
 func TestProgramsKeepWorking(t *testing.T) {
 	require.Equal(t, newest().Commit+"\n", string(must(os.ReadFile(commitRecord))(t)),
 		"run: make records COMMIT=%s", newest().Commit)
 	want, accepted := recorded(t), acceptedBreaks(t)
 	found := takeSurvey(t, want)
 	for _, fact := range slices.Sorted(maps.Keys(want)) {
-		if !found[fact] && !slices.Contains(accepted, fact) {
+		if !found[fact] && !isAccepted(accepted, fact) {
 			t.Errorf("removed or changed, and not in test/release/breaks.txt: %s", fact)
 		}
 	}
