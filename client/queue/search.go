@@ -52,7 +52,8 @@ func (w *worker) searchAll(ctx context.Context) (free []choice, rev int64, _ err
 		if err := w.q.deleteCounters(ctx, orphans(counters, w.q.Name+"/", from, page)); err != nil {
 			return nil, 0, err
 		}
-		if free = w.q.freeOf(page.Kvs, taken, counters); len(free) > 0 || !page.More {
+		free = w.q.freeOf(page.Kvs, taken, counters)
+		if len(free) > 0 || !page.More {
 			return free, rev, nil
 		}
 		last := string(page.Kvs[len(page.Kvs)-1].Key)

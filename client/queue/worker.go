@@ -66,11 +66,13 @@ func (w *worker) take(ctx context.Context) (*Task, error) {
 			}
 		}
 		if len(free) > 0 || woken { // others were faster
-			if err := clock.Sleep(ctx, w.rivalry.lost(time.Since(began))); err != nil {
+			pause := w.rivalry.lost(len(free), time.Since(began))
+			if err := clock.Sleep(ctx, pause); err != nil {
 				return nil, err
 			}
 		}
-		if woken = len(free) == 0; woken {
+		woken = len(free) == 0
+		if woken {
 			began = time.Now()
 			if err := w.q.awaitChange(ctx, rev+1); err != nil {
 				return nil, err
