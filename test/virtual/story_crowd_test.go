@@ -71,7 +71,7 @@ func TestACrowdOfWorkersNeedsFewRequestsForATask(t *testing.T) {
 						return
 					}
 					switch done.Add(1) {
-					case 2 * workers: // each worker has read all claims once, and knows of the crowd
+					case 2 * workers: // each worker has read all claims, and knows of the crowd
 						keysRead.Store(0)
 					case tasks - workers: // before the workers become idle
 						finish()

@@ -109,8 +109,9 @@ queue, and its attempts begin again.`,
 			if len(args) == 0 || all == (len(args) > 1) {
 				return etcdctl.BadArgs("name the queue, and either the IDs of tasks or --all")
 			}
-			return withQueue(a, cmd, etcdctl.TextOnly, args[0],
-				func(ctx context.Context, q queue.Queue) error { return retry(ctx, a, q, args[1:]) })
+			name, ids := args[0], args[1:]
+			return withQueue(a, cmd, etcdctl.TextOnly, name,
+				func(ctx context.Context, q queue.Queue) error { return retry(ctx, a, q, ids) })
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "put back each task that is set aside")

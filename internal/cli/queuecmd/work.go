@@ -76,6 +76,9 @@ stopped as that of "cairn lock" is: with the worker, and when the task is lost.`
 
 // work returns nil when the user has stopped it. The end of the loop gives back an open task.
 func (w *worker) work(ctx context.Context, q queue.Queue) error {
+	// A second signal must not cut the stop short: timeout(1) sends two. Each step has a limit.
+	_, stopCatching := w.Interruptible(context.WithoutCancel(ctx))
+	defer stopCatching()
 	q.TTL = time.Duration(w.ttl) * time.Second
 	if err := checkAccess(ctx, q); err != nil {
 		return unlessStopped(ctx, err)

@@ -96,7 +96,8 @@ func TestAWaiterLeavesWhenAnotherMachineStartsTheJob(t *testing.T) {
 	s := newScene(t, noMishap)
 	holder := s.bystander("lock", "job", "--ttl", bystanderSeconds)
 	holder.says("job/")
-	first := s.bystander(onceLine("job", "--ttl", bystanderSeconds, "--", "sh", "-c", busyScript)...)
+	first := s.bystander(onceLine("job", "--ttl", bystanderSeconds,
+		"--", "sh", "-c", busyScript)...)
 	s.leasedKeys("job/", 2)
 	second := s.bystander(onceLine("job", "--", "false")...)
 	s.leasedKeys("job/", 3)
@@ -159,7 +160,8 @@ func TestATaskThatFailsTooOften(t *testing.T) {
 	_, err := s.admin.Put(testtime.Context(t), "mails/1", task)
 	require.NoError(t, err)
 	s.fails(1, "queue", "work", "mails", "--", "./missing")
-	require.Regexp(t, `\n1 +waiting +0 +\\xff\\x00\\nlarge.*…\n$`, s.output("queue", "list", "mails"))
+	require.Regexp(t, `\n1 +waiting +0 +\\xff\\x00\\nlarge.*…\n$`,
+		s.output("queue", "list", "mails"))
 
 	worker := s.bystander("queue", "work", "mails", "--attempts", "2", "--ttl", bystanderSeconds,
 		"--", "sh", "-c", "[ -e repaired ] && cat >done && echo finished")
@@ -174,7 +176,8 @@ func TestATaskThatFailsTooOften(t *testing.T) {
 	s.runPrinted(worker.out.String())
 	worker.says("finished")
 	require.Equal(t, task, s.file("done"))
-	s.runPrinted(regexp.MustCompile("Error.*").FindString(s.fails(1, "queue", "retry", "mails", "1")))
+	refusal := s.fails(1, "queue", "retry", "mails", "1")
+	s.runPrinted(regexp.MustCompile("Error.*").FindString(refusal))
 
 	for _, line := range []string{"add mails", "add mails a b", "work mails true", "retry mails",
 		"retry mails 1 --all", "work mails --attempts 0 -- true", "list"} {
@@ -191,6 +194,21 @@ func TestATaskThatKillsItsWorkers(t *testing.T) {
 	first.says("begun")
 	first.harm("SIGKILL")
 	s.bystander(work...).says("is set aside after 1 attempt: its workers have died")
+}
+
+func TestAWorkerGivesItsTaskBackAfterTwoSignals(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, noMishap)
+	s.output("queue", "add", "mails", "slow")
+	worker := s.bystander("queue", "work", "mails", "--ttl", bystanderSeconds, "--", "sh", "-c",
+		`trap 'echo stopping' TERM; echo begun; until [ -e finish ]; do sleep 0.1; done; exit 1`)
+	worker.says("begun")
+	worker.harm("SIGTERM")
+	worker.says("stopping")
+	worker.harm("SIGTERM")
+	s.touch("finish")
+	require.Zero(t, worker.exitCode(), worker.out)
+	require.Regexp(t, `waiting +1 +slow`, s.output("queue", "list", "mails"))
 }
 
 func TestJobsOfAUserWithAPrefix(t *testing.T) {

@@ -59,7 +59,7 @@ func checkQueueWork(s *scene) {
 		return []string{"queue", "work", "mails", "--ttl", ttl, "--", "sh", "-c", script}
 	}
 	isEmpty := func() bool {
-		return get(s.t, s.admin, "mails", clientv3.WithPrefix(), clientv3.WithCountOnly()).Count == 0
+		return get(s.t, s.admin, "mails", clientv3.WithPrefix()).Count == 0
 	}
 	victim := s.victim(work(victimSeconds)...)
 	victim.says("begun")
@@ -82,7 +82,9 @@ func checkQueueWork(s *scene) {
 
 	if !s.mishap.is(processStopped, processDies) {
 		s.output("queue", "add", "mails", "second")
-		testtime.Until(s.t, "the victim's next task", func() bool { return isEmpty() || victim.ended() })
+		testtime.Until(s.t, "the victim's next task", func() bool {
+			return isEmpty() || victim.ended()
+		})
 		require.Equal(s.t, "first\nsecond\n", s.file("done"), victim.out)
 		victim.harm("SIGTERM")
 	}
