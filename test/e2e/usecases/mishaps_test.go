@@ -85,7 +85,10 @@ type scene struct {
 
 func newScene(t *testing.T, m mishap) *scene {
 	s := &scene{t: t, mishap: m, member: process.NewMember(t, "default"), dir: t.TempDir()}
-	s.member.Program = os.Getenv("ETCD_PROGRAM") // the commands also work with etcd
+	if etcd := os.Getenv("ETCD_PROGRAM"); etcd != "" { // the commands also work with etcd
+		s.member.Program = etcd
+		s.member.Flags = []string{"--initial-cluster", "default=" + s.member.PeerURL()}
+	}
 	s.member.Start()
 	s.admin = s.member.Connect()
 	return s
