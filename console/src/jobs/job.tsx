@@ -3,7 +3,7 @@ import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
 import { refreshCluster } from "../cluster.ts";
 import { count } from "../format.ts";
-import { Dialog, tell } from "../parts/dialog.tsx";
+import { Dialog, dropNote, tell } from "../parts/dialog.tsx";
 import { useUnsaved } from "../parts/form.tsx";
 import { type Action, explain } from "../parts/small.tsx";
 import { t } from "../texts/texts.ts";
@@ -17,6 +17,7 @@ const ended = signal<{ title: string; kind: Kind; tally: Tally; action?: Action 
 /** runJob gives work a tally to fill. An error of work ends the operation, and is noted in the tally. */
 export async function runJob(title: string, total: number, work: (tally: Tally) => Promise<void>): Promise<Tally> {
   const tally = new Tally(total);
+  dropNote(); // the success of an earlier operation would pass for that of this one
   running.value = { title, tally };
   try {
     await work(tally);

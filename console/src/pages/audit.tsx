@@ -148,8 +148,8 @@ export function Audit() {
   );
 }
 
-/** The methods of limits are only Set and Remove, so they keep the name of their service. */
-const callOf = ({ method }: Line) => method.replace(/^\/cairn\.(?=Limits\/)|^.*\//, "");
+/** callOf drops the service of a gRPC method. The methods of limits need it: they are only Set and Remove. */
+const callOf = ({ method }: Line) => method.replace(/^\/cairn\.(?=Limits\/)|^\/\w+\.[\w.]+\//, "");
 
 function OneLine({ line }: { line: Line }) {
   return (

@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, show, typed } from "../bytes.ts";
-import { editing, mayReadAll, mayWriteBelow } from "../cluster.ts";
+import { editing, mayWriteBelow } from "../cluster.ts";
 import { count, size } from "../format.ts";
 import { runJob, showCounts } from "../jobs/job.tsx";
 import { type Change, changeAll, importAll } from "../jobs/subtree.ts";
@@ -30,7 +30,7 @@ export function subtreeActions(prefix: Bytes, keys: number): Action[] {
   const writesHere = editing.value && mayWriteBelow(prefix);
   return [
     some && { name: t.exportKeys, run: () => exportKeys(prefix, keys) },
-    some && mayReadAll(prefix) && { name: t.undoChanges, run: () => go("undo", { p: prefix }) },
+    some && { name: t.undoChanges, run: () => go("undo", { p: prefix }) },
     writes && { name: t.importKeys, run: importKeys },
     some && writes && prefix !== "" && { name: t.copyKeys, run: start("copy") },
     some && writesHere && prefix !== "" && { name: t.renameKeys, run: start("move") },
@@ -85,7 +85,7 @@ async function run(title: string, what: Change, keys: number): Promise<void> {
   if (tally.error && tally.done + tally.unknown === 0) throw new Error(`${t.nothingChanged} ${tally.error}`);
   asked.value = undefined;
   const { kind, prefix, to } = what;
-  const undoable = kind === "delete" && tally.done + tally.unknown > 0 && mayReadAll(prefix);
+  const undoable = kind === "delete" && tally.done + tally.unknown > 0;
   showCounts(title, kind, tally, undoable ? { name: t.undo, run: () => go("undo", { p: prefix }) } : undefined);
   // Otherwise the user needs the old prefix: it has the rest.
   if (kind !== "delete" && tally.complete && route.value.page === "keys") {

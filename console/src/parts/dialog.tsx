@@ -129,6 +129,8 @@ export function tell(text: string, action?: Note["action"], bad = false): void {
   timer = window.setTimeout(() => (note.value = undefined), action || bad ? 12_000 : 4000);
 }
 
+export const dropNote = () => (note.value = undefined);
+
 export const tellError = (e: unknown) => tell((e as Error).message, undefined, true);
 
 export function Notes() {

@@ -79,10 +79,11 @@ function summaryOf(error: CallError): string {
 
 /** Failure says what did not work and what to do. The server's own words stand below. */
 export function Failure({ error, again }: { error: CallError; again?: () => void }) {
+  const summary = summaryOf(error);
   return (
     <div class="failure" role="alert">
-      <p>{summaryOf(error)}</p>
-      {!lacksQuorum(error) && <p class="quiet mono">{error.message}</p>}
+      <p>{summary}</p>
+      {summary !== t.needsQuorum && summary !== t.unreachable && <p class="quiet mono">{error.message}</p>}
       {again && !error.denied && (
         <button type="button" onClick={again}>
           {t.tryAgain}

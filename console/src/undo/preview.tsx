@@ -1,9 +1,9 @@
 // The keys that an undo would change, each with a check box.
 import { useState } from "preact/hooks";
 import { type Bytes, fromBase64, reveal, shellQuote, show, toText } from "../bytes.ts";
-import { editing } from "../cluster.ts";
+import { editing, mayEdit } from "../cluster.ts";
 import { count, size } from "../format.ts";
-import { runJob } from "../jobs/job.tsx";
+import { runJob, showCounts } from "../jobs/job.tsx";
 import type { Tally } from "../jobs/tally.ts";
 import { useLoad } from "../load.ts";
 import { ask, Dialog } from "../parts/dialog.tsx";
@@ -107,7 +107,9 @@ function Steps({ prefix, target, before, applied, preview }: Props & { preview: 
     const title = t.jobTitle(t.undo, prefix ? show(prefix) : t.everything);
     if (!(await ask(title, text, t.apply, named || ticked.some((s) => s.action === "delete")))) return;
     const undoing = new Undoing(prefix, target, preview.revision);
+    const view = location.hash;
     const tally = await runJob(title, ticked.length, (tally) => undoing.run(ticked, tally));
+    if (location.hash !== view) return showCounts(title, "undo", tally); // the user has gone back
     const unfinished = tally.notTried + tally.unknown > 0;
     applied({ tally, remarks: undoing.remarks, ticked: new Set(unfinished ? ticked.map((s) => s.key) : []) });
   };
@@ -129,7 +131,7 @@ function Steps({ prefix, target, before, applied, preview }: Props & { preview: 
           {summary || t.nothingTicked} {left.length > 0 && t.keysLeftAlone(count(left.length))}{" "}
           {shown.length < preview.steps.length && t.filteredOut(count(preview.steps.length - shown.length))}
         </span>
-        {!editing.value && <span class="quiet">{t.undoNeedsEditing}</span>}
+        {!editing.value && <span class="quiet">{mayEdit.value ? t.undoNeedsEditing : t.lookOnly}</span>}
         <button type="button" class="main" disabled={!editing.value || ticked.length === 0} onClick={run}>
           {t.apply}
         </button>

@@ -188,6 +188,27 @@ test("a stopped undo keeps the ticks of the rest", async () => {
   await page.getByText("1,500 keys to delete.").waitFor();
 });
 
+test("an undo shows its counts after the user has gone back to another page", async () => {
+  const page = await open("keys?p=jobs-");
+  await editing(page);
+  await previewed(page, "jobs-back", 1600);
+  await press(page, "Apply");
+  const third = await atThirdWrite(page, () => confirm(page, "Apply"));
+  await page.goBack();
+  await page.locator("main.keys").waitFor();
+  await interruptions.stop(page, third);
+  assert.deepEqual(await countsOf(page), { done: await keysIn("jobs-back"), left: 0, unknown: 0, "not-tried": 100 });
+});
+
+test("a stopped move into its own prefix does not advise a second run", async () => {
+  const page = await open("keys?p=jobs-");
+  await editing(page);
+  await listed(page, "jobs-inner", "Move to another prefix");
+  await page.getByLabel("New prefix").fill("jobs-inner/old/");
+  await interruptions.stop(page, await atThirdWrite(page, () => confirm(page, "Move to another prefix")));
+  await page.locator(".counts").getByText("A second run would take them, too.").waitFor();
+});
+
 test("one prefix may lie in the other", async () => {
   const page = await open("keys?p=jobs-");
   await editing(page);

@@ -57,6 +57,7 @@ test("the audit page names the user, the role, the member and the limit of a cal
     "UserGrantRole User otto Role auditor", "RoleGrantPermission Role auditor Permission read grant books/*",
     "Set limit books/*", "Remove limit books/*", "Limits/Set User otto", /MemberPromote.*Member m2/,
   ]) await page.getByRole("row", { name }).first().waitFor();
+  assert.equal(await page.locator("td[title]:empty").count(), 0, "each call has a name");
   await picture(page, "audit-admin");
 });
 

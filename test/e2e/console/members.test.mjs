@@ -1,7 +1,7 @@
 // Changes of members on the page Overview. At the end, the cluster has its first three members again.
 // The tests use the keyboard: findings come and go, and would move a button away below the mouse.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { after, afterEach, test } from "node:test";
 import { base64, browser, call, confirm, editing, leader, members, noErrors, open, picture, until } from "./browser.mjs";
 
@@ -117,7 +117,10 @@ test("the member that serves the page leaves its removal to another one", async 
   const page = await overview();
   await choose(page, "m1", "Remove from the cluster");
   const { ID } = (await list()).find((m) => m.name === "m1");
-  await page.getByText(`member remove ${BigInt(ID).toString(16)}`).waitFor();
+  const command = await page.getByText(`member remove ${BigInt(ID).toString(16)}`).textContent();
+  // Later tests need m1, so the command gets an ID that no member has.
+  const args = [...command.split(" ").slice(1, -1), "1", `--cacert=${process.env.FILES}/ca.pem`, "--user=root:stone"];
+  assert.match(String(spawnSync(process.env.SERVER.split(" ")[0], args).stderr), /member not found/);
   await picture(page, "member-leaving");
   await page.getByRole("link", { name: "Open the console of m2" }).click();
   await page.waitForURL(`${members[1]}/ui/#/overview`);
