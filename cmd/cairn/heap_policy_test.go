@@ -28,7 +28,8 @@ func (h *plannedHeap) run(d time.Duration, clients, upkeep int64) {
 		f.at += tuneInterval
 		f.allocated += (clients*mib + upkeep*mib*3/2) / 2
 		f.upkeep += upkeep * mib / 2
-		if h.plan = h.plan.next(*f); h.plan.release {
+		h.plan = h.plan.next(*f)
+		if h.plan.release {
 			h.releases, f.resident = h.releases+1, f.live
 		}
 	}

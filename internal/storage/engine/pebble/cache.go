@@ -13,7 +13,7 @@ const (
 	quietCacheSize = 2 << 20
 	// Reads are frequent if busyReads of them come within busyTime. The cache shrinks when they
 	// have not been for quietTime.
-	busyReads = 256
+	busyReads = 2048
 	busyTime  = time.Second
 	quietTime = 10 * time.Second
 )
@@ -46,7 +46,8 @@ func (c *cacheSizer) noteRead() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	took := time.Since(c.counted)
-	if c.counted = time.Now(); took > busyTime || c.closed {
+	c.counted = time.Now()
+	if took > busyTime || c.closed {
 		return
 	}
 	if c.unreserve == nil {
@@ -69,7 +70,8 @@ func (c *cacheSizer) shrink() {
 func (c *cacheSizer) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed = true; c.timer != nil {
+	c.closed = true
+	if c.timer != nil {
 		c.timer.Stop()
 	}
 }

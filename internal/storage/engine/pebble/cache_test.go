@@ -25,10 +25,10 @@ func TestTheCacheHasItsWholeSizeOnlyWhileReadsAreFrequent(t *testing.T) {
 			defer c.mu.Unlock()
 			return c.unreserve == nil
 		}
-		require.False(t, wholeAfter(100))
-		require.True(t, wholeAfter(500))
-		require.False(t, wholeAfter(100))
-		require.True(t, wholeAfter(500))
+		require.False(t, wholeAfter(1000))
+		require.True(t, wholeAfter(2500))
+		require.False(t, wholeAfter(1000))
+		require.True(t, wholeAfter(2500))
 	})
 }
 
