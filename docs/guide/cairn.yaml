@@ -115,7 +115,7 @@
 # Close a connection to another member if that member accepts no data for this time.
 #raft-write-timeout: 5000000000 # 5s
 
-# Number of log entries to keep in memory for members that are behind.
+# Number of log entries that a member may lack without needing a snapshot.
 #snapshot-catchup-entries: 5000
 
 # How often the leader checks that all members have applied the same writes.

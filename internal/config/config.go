@@ -75,7 +75,7 @@ type Config struct {
 	FixedElectionTimeout bool
 	// PreVote asks the other members whether an election can be won before it starts.
 	PreVote bool
-	// SnapshotCatchupEntries is the number of applied log entries kept in memory for slow members.
+	// SnapshotCatchupEntries is the number of log entries that a member gets without a snapshot.
 	SnapshotCatchupEntries uint64
 
 	// RaftReadTimeout is how long a connection from another member may bring nothing before it is

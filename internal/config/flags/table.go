@@ -112,7 +112,7 @@ func (t *table) cluster(c *config.Config) {
 		"Close a connection to another member if that member accepts no data for this "+
 			"time.")
 	t.add("snapshot-catchup-entries", count(&c.SnapshotCatchupEntries, 64),
-		"Number of log entries to keep in memory for members that are behind.").
+		"Number of log entries that a member may lack without needing a snapshot.").
 		formerly("experimental-snapshot-catchup-entries", "experimental-snapshot-catch-up-entries")
 	t.add("compact-hash-check-time", duration(&c.CompactHashCheckTime),
 		"How often the leader checks that all members have applied the same writes.").
