@@ -58,6 +58,11 @@ func (r reader) Get(s engine.Space, key []byte) (value []byte, ok bool, err erro
 // Record implements engine.Engine.
 func (r reader) Record(key []byte) ([]byte, bool, error) { return r.Get(engine.Key, key) }
 
+// Records implements engine.Engine.
+func (r reader) Records(n int, key func(int) []byte, fn func([]byte) bool) error {
+	return engine.GetEach(r.Get, n, key, fn)
+}
+
 // View implements engine.Engine.
 func (r reader) View() engine.View { return r }
 

@@ -145,6 +145,26 @@ func testRecord(t *testing.T, h Harness) {
 		has("b", "kept")
 		has("c", "")
 	}
+
+	commit(t, e, set(engine.Key, "d", "skipped"), set(engine.Key, "e", "last"))
+	view := e.View()
+	defer view.Release()
+	for _, records := range []func(int, func(int) []byte, func([]byte) bool) error{
+		e.Records, view.Records,
+	} {
+		read := func(most int, keys ...string) (values []string) {
+			key := func(i int) []byte { return []byte(keys[i]) }
+			require.NoError(t, records(len(keys), key, func(value []byte) bool {
+				values = append(values, string(value))
+				return len(values) < most
+			}))
+			return values
+		}
+		require.Equal(t, []string{"kept", "longer", "last"}, read(9, "b", "c\x00", "e"))
+		require.Equal(t, []string{"kept"}, read(9, "b", "c", "e"), "a record is missing")
+		require.Equal(t, []string{"kept"}, read(1, "b", "e"))
+		require.Empty(t, read(9))
+	}
 }
 
 func testSpaces(t *testing.T, h Harness) {

@@ -120,6 +120,11 @@ func (e *Engine) Get(s engine.Space, key []byte) ([]byte, bool, error) {
 	return v.Get(s, key)
 }
 
+// Records implements engine.Engine.
+func (e *Engine) Records(n int, key func(int) []byte, fn func([]byte) bool) error {
+	return engine.GetEach(e.Get, n, key, fn)
+}
+
 // Record implements engine.Engine.
 func (e *Engine) Record(key []byte) ([]byte, bool, error) { return e.Get(engine.Key, key) }
 

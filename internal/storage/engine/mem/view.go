@@ -66,3 +66,8 @@ func (v *view) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bo
 
 // Release implements engine.View.
 func (v *view) Release() { v.released.Store(true) }
+
+// Records implements engine.View.
+func (v *view) Records(n int, key func(int) []byte, fn func([]byte) bool) error {
+	return engine.GetEach(v.Get, n, key, fn)
+}
