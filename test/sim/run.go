@@ -162,7 +162,7 @@ func Run(o Options) (Report, error) {
 	return s.checked(o, func() {
 		s.play(o.Duration)
 		s.checkEnd()
-		if s.plan.spoil && !s.plan.etcd {
+		if s.plan.spoil && !s.plan.etcd && s.plan.voters > 1 { // one member has no comparison
 			s.misreadPut()
 		}
 	})
