@@ -32,6 +32,8 @@ type Env struct {
 	Removed func(error)
 	// NoWindow lets no write wait for its turn. Tests compare the window with such a member.
 	NoWindow bool
+	// ValueBytes replaces the memory for values, unless it is 0. So a test has cold values soon.
+	ValueBytes int64
 	// Misread changes commands before this member applies them, as faulty memory does.
 	Misread func(command []byte) []byte
 	// Clock is the wall clock of the archive, the local history and a raise of the revision.

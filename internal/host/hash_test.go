@@ -20,8 +20,9 @@ import (
 // slowScans counts the scans of a rig's views, and makes its database seem large.
 type slowScans struct {
 	begun    atomic.Int64
-	large    atomic.Bool // the database has 100 GiB, and a scan takes a minute
-	slowGets atomic.Bool // a read of one record takes a minute
+	large    atomic.Bool  // the database has 100 GiB, and a scan takes a minute
+	slowGets atomic.Bool  // a read of one record takes a minute
+	coldRead atomic.Int64 // the time that a pass or a scan for evicted values takes
 	files    slowFiles
 }
 

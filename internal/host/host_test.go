@@ -24,6 +24,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
@@ -50,6 +51,7 @@ type rig struct {
 	live, dead atomic.Int64
 	quota      int64
 	memory     memory.Limit
+	keyspace   mvcc.Options
 	maxRequest int // 0 stands for 1 MiB
 	// What the engine's Record calls first, if anything.
 	onRecord atomic.Pointer[func()]
@@ -108,7 +110,8 @@ func (r *rig) start() {
 	r.fs = vfstest.NewFaults(r.disk, 1)
 	log, rec, err := wal.Open(r.fs, "d/wal", wal.Options{SegmentSize: 1 << 20})
 	require.NoError(r.t, err)
-	m, err := machine.Open(machine.Config{MinLeaseTTLSeconds: 2}, rigEngine{r.eng, r})
+	m, err := machine.Open(machine.Config{MinLeaseTTLSeconds: 2, Keyspace: r.keyspace},
+		rigEngine{r.eng, r})
 	require.NoError(r.t, err)
 	connect := r.connect
 	if connect == nil {

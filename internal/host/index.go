@@ -18,29 +18,14 @@ const (
 )
 
 // indexKeeper does the work on the index that no request waits for, in small steps between the
-// batches of the applier: it frees the values of large deletions, reads values into memory after a
-// start, and saves the index for the next start.
+// batches of the applier: it frees the values of large deletions, evicts values and takes them
+// back, and saves the index for the next start.
 type indexKeeper struct {
 	host   *Host
 	pause  <-chan time.Time // nil unless the next save has to wait
 	saving time.Duration    // time of the steps since the last save
 	left   time.Duration    // of the pause
 	rev    int64            // when pause was set
-}
-
-// prefetch reads the values from the disk in order, before the steps take them into memory. So no
-// write waits behind a step that waits for the disk, and a first list needs few random reads.
-func (k *indexKeeper) prefetch() {
-	h, m := k.host, k.host.machine()
-	lo, hi, resume := m.HoldWarming()
-	if lo == nil {
-		resume()
-		return
-	}
-	h.life.spawn(func() {
-		m.Engine().Prefetch(h.life.ctx, lo, hi, m.View().KV.Memory().Budget)
-		h.applies.put(applyWork{call: resume})
-	})
 }
 
 // due reports whether a step waits to be taken.

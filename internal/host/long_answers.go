@@ -13,6 +13,10 @@ import (
 // state in memory and on the disk. So the applier waits when there are more.
 const maxLongAnswers = 16
 
+// maxColdAnswers is the same for answers that lack only a few evicted values. They keep no old
+// index, so that many can wait for a slow disk without a delay for other writes or answers.
+const maxColdAnswers = 1 << 14
+
 var errAnswerDamaged = status.Error(codes.DataLoss, "cairn: this request was executed, but the "+
 	"member cannot read its answer: its database is damaged")
 
@@ -42,14 +46,18 @@ func (h *Host) answerShort(all []replica.Answer) (long []*longAnswer) {
 func (h *Host) answerLong(long []*longAnswer) {
 	for _, a := range long {
 		a.records, a.Moment = h.machine().Engine().View(), h.KV().Moment()
-		h.longAnswers <- a
+		if a.Result.Postponed.KeepsIndex() {
+			h.longAnswers <- a
+		} else {
+			h.coldAnswers <- a
+		}
 	}
 }
 
 // answerReader is the goroutine that reads the records of long answers. It reads one answer at a
 // time, which bounds the memory. It ends after the applier.
-func (h *Host) answerReader() {
-	for a := range h.longAnswers {
+func (h *Host) answerReader(answers <-chan *longAnswer) {
+	for a := range answers {
 		end := replica.Answer{Ticket: a.Ticket, Result: &a.Result}
 		if end.Err = h.readRecords(a); end.Err != nil {
 			end.Result = nil

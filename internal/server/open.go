@@ -177,6 +177,9 @@ func (s *Server) walOptions(metrics *host.Metrics) wal.Options {
 // machineConfig returns the options of the replicated state.
 func machineConfig(c *config.Config) machine.Config {
 	keyspace := mvcc.OptionsWithin(c.KeyspaceMemory())
+	if n := c.Env().ValueBytes; n > 0 {
+		keyspace.Values, keyspace.Recent = n, n/2
+	}
 	processors := memory.Limit(c.Memory()).Processors(c.MaxRequestBytes)
 	keyspace.Parallel = func(n int, f func(int)) { onProcessors(processors, n, f) }
 	return machine.Config{MinLeaseTTLSeconds: c.MinLeaseTTL(), MaxLearners: c.MaxLearners,

@@ -15,6 +15,8 @@ type Event struct {
 	change    wire.Change
 	plain     atomic.Pointer[[]byte]
 	withPrior atomic.Pointer[[]byte]
+	whole     atomic.Pointer[Event] // with the previous value, if that was evicted
+	noted     atomic.Bool           // the keyspace knows that a watcher wants the previous value
 }
 
 // copyEvent returns an event that shares no memory with the keyspace.

@@ -39,8 +39,25 @@ func (h *Hub) Holds(rev int64) bool {
 		if from := s.hold.from; from != 0 && from <= rev && s.holdLasts() {
 			return true
 		}
+		if s.queuedCold.delays(rev) || s.takenCold.delays(rev) {
+			return true
+		}
 	}
 	return false
+}
+
+// delays is Holds for a hold without progress.
+func (h *hold) delays(rev int64) bool {
+	return h.from != 0 && h.from <= rev && time.Since(h.began) < holdTime
+}
+
+// endColdHold is called when the taken events are sent. Only its goroutine changes takenCold.
+func (s *Stream) endColdHold() {
+	if s.takenCold.from != 0 {
+		s.hub.mu.Lock()
+		defer s.hub.mu.Unlock()
+		s.takenCold = hold{}
+	}
 }
 
 // holdLasts needs the hub's mutex.

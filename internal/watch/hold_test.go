@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -95,4 +96,40 @@ func TestStalledStreamLosesOnlyWatchersWithChanges(t *testing.T) {
 		k.put("idle", "")
 		require.Len(t, c.next().Events, 1)
 	})
+}
+
+func TestCompactionWaitsForAPreviousValueOnTheDisk(t *testing.T) {
+	for _, stalled := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			k := newKeyspace(t)
+			store, err := mvcc.Options{Recent: 1}.Open(k.eng, nil)
+			require.NoError(t, err)
+			k.store = store
+			k.put("k", "old")
+			k.store.FreeMemory(1)
+			c := k.connect(Config{})
+			c.stream.Create(Create{Range: wire.One("k"), PrevKV: true})
+			require.True(t, c.next().Created)
+			c.gate = make(chan struct{})
+			c.stream.Create(Create{Range: wire.One("idle")})
+			synctest.Wait()
+
+			k.put("k", "new")
+			rev := k.store.Rev()
+			require.Positive(t, k.all[1].PrevEvicted)
+			k.tx(func(b engine.Batch) { require.NoError(t, k.store.Compact(b, rev)) })
+			require.True(t, k.hub.Holds(rev))
+			require.False(t, k.hub.Holds(rev-1), "that compaction keeps the value")
+			if stalled {
+				time.Sleep(holdTime)
+				require.False(t, k.hub.Holds(rev))
+			}
+
+			close(c.gate)
+			require.True(t, c.next().Created)
+			require.Equal(t, "old", string(c.next().Events[0].PrevKv.Value))
+			c.nothing()
+			require.False(t, k.hub.Holds(rev))
+		})
+	}
 }

@@ -24,6 +24,9 @@ func (s *Stream) push(to *sub, ev *Event) {
 	if len(s.queue) == 0 {
 		s.hub.woken = append(s.hub.woken, s)
 	}
+	if ev.change.PrevEvicted > 0 {
+		s.queuedCold.begin(ev.change.Rev.Main)
+	}
 	s.queue = append(s.queue, entry{to, ev})
 	s.bytes += n
 }
@@ -48,6 +51,7 @@ func (s *Stream) take() (rev, lag int64, rewound bool) {
 	defer h.mu.Unlock()
 	s.taken, s.queue = s.queue, s.taken[:0]
 	s.bytes = 0
+	s.takenCold, s.queuedCold = s.queuedCold, hold{}
 	lag, s.lagFrom = s.lagFrom, 0
 	rewound, s.rewound = s.rewound, false
 	return h.rev, lag, rewound
@@ -57,6 +61,7 @@ func (s *Stream) take() (rev, lag int64, rewound bool) {
 // revision has its own responses unless there is a backlog: many programs read only the first
 // event of a response.
 func (s *Stream) deliver() error {
+	defer s.endColdHold()
 	if s.hasBacklog() {
 		return s.deliverJoined(s.taken)
 	}
@@ -148,13 +153,23 @@ func (s *Stream) deliverTo(sb *sub, evs []*Event) error {
 // readEvicted replaces the events whose previous values are only on the disk by complete ones.
 func (s *Stream) readEvicted(evs []*Event) error {
 	for i, e := range evs {
-		if c := &e.change; c.PrevEvicted > 0 {
-			prev, err := s.hub.source.KV().Previous(c)
+		c := &e.change
+		if !e.noted.Load() && !e.noted.Swap(true) {
+			s.hub.source.KV().NotePrevious(c)
+		}
+		if c.PrevEvicted == 0 {
+			continue
+		}
+		if e.whole.Load() == nil {
+			// A compaction that has come meanwhile waits for this stream: see Holds.
+			prev, err := s.hub.source.KV().WithUnremoved().Previous(c)
 			if err != nil {
 				return err
 			}
-			evs[i] = &Event{change: wire.Change{Rev: c.Rev, KV: c.KV, Prev: prev}}
+			whole := wire.Change{Rev: c.Rev, KV: c.KV, Prev: prev}
+			e.whole.CompareAndSwap(nil, &Event{change: whole})
 		}
+		evs[i] = e.whole.Load()
 	}
 	return nil
 }

@@ -77,6 +77,9 @@ type Stream struct {
 	rewound bool  // the revision has gone back, so the next round ends all watchers
 	hold    hold
 	wake    chan struct{}
+	// These holds are for the events in queue and in taken whose previous values are on the disk.
+	queuedCold hold
+	takenCold  hold
 
 	mu       sync.Mutex
 	space    *sync.Cond // signals space in control, or the end of the stream

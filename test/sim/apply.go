@@ -8,6 +8,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
@@ -169,6 +170,10 @@ func (m *member) compact() error {
 
 // keepIndex runs one step of the work on the index, if one is due.
 func (m *member) keepIndex() error {
+	m.machine.Tick() // so a key stops being hot within a run
+	if scan := m.machine.TakeWarming(); scan != nil {
+		m.warm(m.machine, scan)
+	}
 	if !m.machine.IndexDue(true) {
 		return nil
 	}
@@ -177,6 +182,20 @@ func (m *member) keepIndex() error {
 		m.onLoop(m.replica.IndexSaved)
 	}
 	return err
+}
+
+// warm takes the steps of a scan for values. Entries are applied between a read and its use.
+func (m *member) warm(of *machine.Machine, scan *mvcc.Warming) {
+	if scan.Done() {
+		return
+	}
+	values, _ := scan.Read(of.View().KV, 5) // as on a host, the read of a client reports damage
+	m.later(20*time.Millisecond, func() error {
+		if of == m.machine && !m.databaseFailed && of.Warm(values) {
+			m.warm(of, scan)
+		}
+		return nil
+	})
 }
 
 // replace puts another database into use. The old one stays open for a while, for its readers.

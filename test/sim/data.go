@@ -59,6 +59,9 @@ func (m *member) openData() (*wal.Recovered, error) {
 	config := machineConfig
 	// In each life another amount of memory: for all values, for none, or for some.
 	config.Keyspace.Memory = [...]int64{1 << 20, 1, 4 << 10}[(m.n+int(m.life))%3]
+	// With 0, values leave only for the budget. Else they leave soon, and reads bring them back.
+	config.Keyspace.Recent = [...]int64{256, 1, 0, 1}[(m.n+int(m.life))%4]
+	config.Keyspace.BusyReads = 8
 	config.Keyspace.SaveAfter = 30
 	config.Keyspace.JournalFrom = [...]int64{1, 20, 1, 0}[(m.n+int(m.life))%4]
 	config.Keyspace.LargeDeletion = [...]int{0, 2}[m.n%2]

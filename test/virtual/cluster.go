@@ -43,6 +43,7 @@ type Features struct {
 	LocalHistory bool
 	Proxy        bool // a gRPC proxy runs at ProxyURL
 	LittleMemory bool // the members have MemoryLimit
+	ColdValues   bool // the members have memory for only a few values
 	NoWindow     bool // no write waits for its turn
 	V2Proxy      bool // a proxy for both APIs runs at V2ProxyURL
 	Counted      bool // Census works; the archive is then in memory

@@ -77,6 +77,9 @@ func (m *Member) Start() {
 	cfg.DataDir = m.dir
 	env := config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk, NoWindow: c.NoWindow}
 	env.Misread = m.Misreads.Read
+	if c.ColdValues {
+		env.ValueBytes = 512
+	}
 	if c.Counted {
 		env.Store = c.store
 	}

@@ -186,6 +186,7 @@ func draw(seed uint64) plan {
 	if p.Passwords && oneIn(2) {
 		p.TokenTTL = shortTokenTTL
 	}
+	p.ColdValues = !oneIn(3)
 	if seed%4 == 0 { // a draw would give many cores to only one of the fixed seeds
 		p.cores = virtual.ManyCores
 	}
@@ -201,6 +202,7 @@ func (p plan) String() string {
 		{"no redirects", p.NoRedirects},
 		{"autopilot", p.Autopilot}, {"archive", p.Archive}, {"local history", p.LocalHistory},
 		{"proxy", p.Proxy}, {"little memory", p.LittleMemory}, {"bulk", p.bulk}, {"quiet", p.quiet},
+		{"cold values", p.ColdValues},
 		{"idle", p.idle}, {"noisy", p.noisy}, {"late password", p.latePassword},
 		{"a member " + string(p.misreads) + " a put", p.misreads != ""},
 	} {

@@ -118,6 +118,9 @@ func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
 			return nil, err
 		}
 	}
+	if p.IgnoreValue {
+		s.readAhead(ctx, wire.KindPut, body, 0)
+	}
 	return s.write(ctx, wire.KindPut, body, putCost+len(p.Key)+len(p.Value),
 		fair.PutCost(s.View().KV, &p), s.expectedPrevious(p.PrevKV || p.IgnoreValue, p.Key, nil))
 }
@@ -189,8 +192,17 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 	if limit := max(s.cfg.Memory.KeptValues(), int64(s.cfg.MaxRequestBytes)); kept > limit {
 		return nil, keepsTooMuch(limit)
 	}
+	if wire.ReadsValues(wire.KindTxn, body) {
+		s.readAhead(ctx, wire.KindTxn, body, comparedBytes(s.View().KV, t))
+	}
 	return s.write(ctx, wire.KindTxn, body, txnCost(t), fair.TxnCost(s.View().KV, t),
 		kept+s.expectedTxn(t))
+}
+
+// readAhead lets the caller wait for the disk, instead of all writes behind its own.
+func (s *kvServer) readAhead(ctx context.Context, kind wire.Kind, body []byte, cost int64) {
+	// Without a turn, the write still has the same result.
+	_ = s.inTurn(ctx, cost, func() { machine.ReadAhead(s.View().KV, kind, body) })
 }
 
 // readTxn answers a transaction without writes from a view. It does not use the log.

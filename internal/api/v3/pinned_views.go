@@ -32,7 +32,7 @@ type pinned struct {
 const (
 	maxPinnedViews = 8
 	checkPinsEvery = time.Second
-	maxIdleChecks  = 60
+	maxIdleChecks  = 10
 )
 
 // read reads q from v, or from a pinned view if q asks for its revision. It also returns the

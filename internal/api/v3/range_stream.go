@@ -240,14 +240,8 @@ func (s *service) pagesOfAll(ctx context.Context, kv mvcc.View, q *wire.RangeReq
 		res, n = all, min(n, len(all.KVs))
 		res.KVs = all.KVs[:n:n]
 		if later && !q.KeysOnly {
-			res.KVs, res.Strip = nil, mvcc.StripNothing
-			for size := 0; len(res.KVs) < n && size < pageBytes && err == nil; {
-				record := all.KVs[len(res.KVs)]
-				if f := record.Fields(); f.Value == "" {
-					record, err = kv.GetAt(f.Key, rev)
-				}
-				res.KVs, size = append(res.KVs, record), size+len(record)
-			}
+			res.Strip = mvcc.StripNothing
+			res.KVs, err = kv.PageAt(res.KVs, rev, pageBytes)
 		}
 		all.KVs = all.KVs[len(res.KVs):]
 		return res, len(all.KVs) == 0, err

@@ -33,8 +33,9 @@ type answers struct {
 	lastLater bool       // its last read is postponed
 }
 
-func (a *answers) beginBatch(budget int64, postpone bool) {
-	*a = answers{limit: max(budget/2, minAnswerBytes), postpone: postpone}
+func (a *answers) beginBatch(kv mvcc.View, postpone bool) {
+	limit := (kv.Memory().Budget + kv.Unused()) / 2
+	*a = answers{limit: max(limit, minAnswerBytes), postpone: postpone}
 }
 
 func (a *answers) endCommand(r *Result) {

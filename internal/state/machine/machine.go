@@ -91,7 +91,6 @@ type Machine struct {
 	mirror    string // prefix of the mirrored v2 keys, "" for no mirror
 	at        uint64 // index of the entry that is being applied
 	batch     engine.Batch
-	warmed    int // records that IndexStep has read since the last view
 	view      atomic.Pointer[View]
 
 	compactions pastCompactions
@@ -212,7 +211,6 @@ func (m *Machine) Applied() uint64 { return m.applied }
 func (m *Machine) Engine() engine.Engine { return m.eng }
 
 func (m *Machine) publish() {
-	m.warmed = 0
 	m.recordDigest()
 	kv := m.kv.View()
 	m.endings.ForgetBefore(kv.WithUnremoved().CompactRev()) // the local history has saved those
@@ -253,7 +251,7 @@ func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
 // entry can write or read many values. The caller passes the effects on, and calls it again.
 func (m *Machine) ApplyPart(entries []*raftpb.Entry, eff *Effects) (n int, err error) {
 	fresh, written := m.applied == 0, 0
-	m.answers.beginBatch(m.View().KV.Memory().Budget, eff.Postpone)
+	m.answers.beginBatch(m.View().KV, eff.Postpone)
 	for ; n < len(entries) && written < partBytes && !m.answers.full(); n++ {
 		e := entries[n]
 		if e.GetIndex() <= m.applied {

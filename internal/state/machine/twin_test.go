@@ -69,6 +69,7 @@ func (w *twins) open() {
 	var err error
 	w.m, err = Open(Config{Keyspace: mvcc.Options{
 		Memory:        pick[int64](w.r, 1, 64<<10, 1<<20, 32<<20, 1<<30),
+		Recent:        pick[int64](w.r, 0, 1, 4<<10, 1<<20),
 		SaveAfter:     pick[int64](w.r, 20, 500),
 		JournalFrom:   pick[int64](w.r, 1, 1, 1500, 0),
 		LargeDeletion: pick(w.r, 2, 64, 512, 1<<30),
@@ -224,6 +225,7 @@ func (w *twins) upkeep() {
 			_, _, err := w.m.CompactStep(pick(w.r, 3, 50, 250))
 			require.NoError(w.t, err)
 		}
+		w.m.Tick()
 		if w.m.IndexDue(true) {
 			saved, err := w.m.IndexStep(pick(w.r, 1, 3, 50), true)
 			require.NoError(w.t, err)

@@ -198,8 +198,8 @@ func (e *unscannable) Scan(s engine.Space, lo, hi []byte, fn func(k, v []byte) b
 	return e.Engine.Scan(s, lo, hi, fn)
 }
 
-// A member that has failed cannot be healed.
-func TestADamagedValueDoesNotFailTheStepsAfterAStart(t *testing.T) {
+// A member that has failed cannot be healed, and all writes wait for a step.
+func TestTheStepsAfterAStartReadNoValues(t *testing.T) {
 	cfg, eng := Config{Keyspace: mvcc.Options{SaveAfter: 10}}, &unscannable{Engine: mem.New()}
 	steps := func(m *Machine) {
 		for m.IndexDue(true) {
@@ -215,7 +215,10 @@ func TestADamagedValueDoesNotFailTheStepsAfterAStart(t *testing.T) {
 	steps(m)
 	m, err = Open(cfg, eng)
 	require.NoError(t, err)
-	require.True(t, m.kv.Warming())
 	eng.damaged = true
 	steps(m)
+	scan := m.TakeWarming()
+	_, err = scan.Read(m.View().KV, 100)
+	require.Error(t, err)
+	require.True(t, scan.Done())
 }

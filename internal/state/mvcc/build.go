@@ -27,7 +27,7 @@ type part struct {
 }
 
 func (s *Store) newPart() *part {
-	p := &part{epoch: s.index.epoch, finished: s.finished, records: newArena(s.opts.Memory)}
+	p := &part{epoch: s.index.epoch, finished: s.finished, records: s.opts.newArena()}
 	p.ages.shift = uint(bits.Len64(uint64(s.rev) / uint64(len(p.ages.bytes))))
 	return p
 }
@@ -35,7 +35,8 @@ func (s *Store) newPart() *part {
 // buildFromRecords reads all records of the engine. All of them stay in the index.
 func (s *Store) buildFromRecords() (*part, error) {
 	// The size of the index is not known yet, and it may need all memory. Warm reads more values.
-	l := &loader{opts: s.opts, room: s.opts.Memory / leastShare, records: newArena(s.opts.Memory)}
+	room := min(s.opts.Memory/leastShare, s.opts.Recent)
+	l := &loader{opts: s.opts, room: room, records: s.opts.newArena()}
 	l.end(l.readRecords(s.eng, nil, nil))
 	runs, err := s.collect(1, l)
 	if err != nil {

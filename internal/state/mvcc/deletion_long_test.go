@@ -69,10 +69,7 @@ func TestLargeDeletionAfterAStart(t *testing.T) {
 	s, err = opts.Open(p.eng, nil)
 	require.NoError(t, err)
 	p.store = s
-	require.True(t, s.Warming())
-	for s.Warming() {
-		require.NoError(t, s.Warm(keys))
-	}
+	warmAll(t, s)
 	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{}) })
 	s.FreeMemory(20)
 	require.Greater(t, s.index.marked, keys*9/10)

@@ -18,8 +18,10 @@
 // Slabs and most leaves have no pointers, so the garbage collector does not read them. For that,
 // node.go and record.go use package unsafe.
 //
-// If the memory is not enough, the arena evicts values, and keeps the rest of their records as
-// stubs. So a read needs the engine only for an old revision or an evicted value.
+// Only the values in use stay in memory: the most recent ones, and those of keys that are read
+// again and again (usage.go). The arena evicts the others, and keeps the rest of their records as
+// stubs (evict.go). A read needs the engine only for an old revision or an evicted value, which
+// then comes back (warm.go).
 //
 // # One writer, many readers
 //
@@ -40,7 +42,8 @@
 //	s.Step(b, n)    // removes the records of a compaction
 //	s.Sweep(n)      // turns marks into tombstones
 //	s.FreeMemory(n) // evicts values, and empties sparse slabs
-//	s.Warm(n)       // reads values into memory after a start
+//	s.Return(n)     // takes values into memory that views have read
+//	s.Warm(values)  // does the same for a scan of another goroutine
 //	s.Save(b, n)    // copies the index into the engine
 //
 // [Options.Open] builds the index from that copy and the later records, or from all records.

@@ -65,8 +65,9 @@ func (s *Store) loadIndex(leases Leases) error {
 		leases.Attach(e.LeaseID(), e.Key())
 	}
 	s.records, s.stored, s.made = all.records, all.stored, all.stored
+	s.records.usage = s.usage
 	s.FreeMemory(0)
-	s.warming = all.ages.newest(s.memory().room())
+	s.warming = s.firstWarming(&all.ages)
 	return nil
 }
 
@@ -81,7 +82,7 @@ func (s *Store) readBehind(saved sections) ([]run, error) {
 	loaders := make([]*loader, len(parts))
 	s.opts.Parallel(len(loaders), func(i int) {
 		l := &loader{opts: s.opts, saved: saved, counted: saved[len(saved)-1].of.rev,
-			records: newArena(s.opts.Memory)}
+			records: s.opts.newArena()}
 		l.opts.unmerged /= len(loaders)
 		l.end(l.readJournal(s.eng, parts[i], s.compactRev))
 		loaders[i] = l

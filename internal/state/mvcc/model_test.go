@@ -70,6 +70,10 @@ func (m *model) delete(r wire.Range, rev wire.Rev) (n int64) {
 
 // pair has a store and its model.
 type pair struct {
+	warming *Warming
+	warmed  *Store  // of warming
+	found   []Value // by warming
+
 	t     *testing.T
 	rng   *rand.Rand
 	eng   engine.Engine
@@ -82,7 +86,8 @@ func newPair(t *testing.T, seed uint64) *pair {
 	eng := mem.New()
 	opts := Options{Memory: []int64{0, 1, 6000}[seed%3], SaveAfter: 20,
 		partChunks: uint32(seed % 4), partRevisions: int64(seed % 5), Parallel: atOnce,
-		LargeDeletion: []int{0, 2}[seed%2]}
+		LargeDeletion: []int{0, 2}[seed%2], Recent: []int64{0, 1, 600, 1, 2000}[seed%5],
+		BusyReads: []int64{0, 0, 0, 20}[seed%4]}
 	s, err := opts.Open(eng, nil)
 	require.NoError(t, err)
 	return &pair{t: t, opts: opts, rng: rand.New(rand.NewPCG(seed, 1)), eng: eng, store: s,
@@ -175,10 +180,24 @@ func (p *pair) step() {
 	require.NoError(p.t, p.eng.Commit(b))
 }
 
-// keep takes a step of warming, and one of saving the index.
+// keep lets time pass, takes values back into memory, and takes a step of saving the index.
 func (p *pair) keep() {
-	if p.store.Warming() {
-		require.NoError(p.t, p.store.Warm(1+p.rng.IntN(20)))
+	for range 1 + p.rng.IntN(hotTicks/4) {
+		p.store.Tick()
+	}
+	if p.store.Returning() {
+		p.store.Return(1 + p.rng.IntN(20))
+	}
+	if p.warmed == p.store { // other changes have come between the read and this step
+		p.store.Warm(p.found)
+	}
+	if w := p.store.TakeWarming(); w != nil {
+		p.warming, p.warmed = w, p.store
+	}
+	if p.warmed == p.store && !p.warming.Done() {
+		var err error
+		p.found, err = p.warming.Read(p.store.View(), 1+p.rng.IntN(20))
+		require.NoError(p.t, err)
 	}
 	if p.store.SaveDue() {
 		b := p.eng.NewBatch()

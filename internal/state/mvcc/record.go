@@ -14,7 +14,7 @@ import (
 //	4 bytes    preambleMark plus the size of the preamble
 //	12 bytes   for each recent version, the oldest first
 //	8 bytes    the revision, only for a tombstone
-//	12 bytes   header
+//	16 bytes   header
 //	n bytes    wire.KV, and padding
 //
 // The ref tells how many recent versions count. So a compaction changes no memory that views read.
@@ -25,11 +25,12 @@ type record struct {
 	ref ref
 }
 
-// header precedes each record. Only size changes, and views do not read size.
+// header precedes each record. Only size and use change, and views do not read size.
 type header struct {
 	size    int32  // of the record; negative after the record was released
 	sub     uint32 // sub-revision, which the record itself does not contain
 	evicted uint32 // for a stub the size of the value, else 0
+	use     stamp  // views write it, so each access is atomic
 }
 
 const (
@@ -149,6 +150,12 @@ func deletedAt(kv wire.KV) int64 {
 
 // headerOf returns the header of a record of the arena.
 func headerOf(kv wire.KV) *header { return (*header)(before(kv, headerSize)) }
+
+// copyHeader returns the header for another form of the same record.
+func copyHeader(kv wire.KV) header {
+	h := headerOf(kv)
+	return header{sub: h.sub, evicted: h.evicted, use: stampOf(kv)}
+}
 
 func released(kv wire.KV) bool { return headerOf(kv).size < 0 }
 

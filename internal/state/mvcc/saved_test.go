@@ -19,8 +19,7 @@ type counted struct {
 	opts    Options
 	store   *Store
 	reads   int
-	lookups int    // calls of Get and Scan
-	end     []byte // of the last Scan
+	lookups int // calls of Record, Records and Scan
 }
 
 func newCounted(t testing.TB, opts Options) *counted {
@@ -35,9 +34,14 @@ func (c *counted) Record(key []byte) ([]byte, bool, error) {
 	return c.Engine.Record(key)
 }
 
+func (c *counted) Records(n int, key func(int) []byte, fn func([]byte) bool) error {
+	c.lookups++
+	c.reads += n
+	return c.Engine.Records(n, key, fn)
+}
+
 func (c *counted) Scan(s engine.Space, lo, hi []byte, fn func(k, v []byte) bool) error {
 	c.lookups++
-	c.end = hi
 	return c.Engine.Scan(s, lo, hi, func(k, v []byte) bool {
 		if s == engine.Key {
 			c.reads++
@@ -168,9 +172,7 @@ func TestNewestValuesStayInMemory(t *testing.T) {
 	c.save()
 	c.open()
 	require.Zero(t, c.store.View().Memory().Values)
-	for c.store.Warming() {
-		require.NoError(t, c.store.Warm(100))
-	}
+	warmAll(t, c.store)
 	check()
 
 	c.reads = 0

@@ -18,12 +18,14 @@ type View struct {
 	eng        source
 	store      *byte // Store.id
 	memory     Memory
+	usage      *usage     // Store.usage
 	allowance  *Allowance // nil for no limit
 }
 
 // source is the part of the engine that a view uses.
 type source interface {
 	Record(key []byte) (value []byte, ok bool, err error)
+	Records(n int, key func(int) []byte, fn func(value []byte) bool) error
 	Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error
 	Monitor() *engine.Monitor
 }
@@ -214,8 +216,11 @@ func (v View) GetAt(key string, rev int64) (wire.KV, error) {
 		return "", nil
 	}
 	ver, ok := it.at(rev)
-	if !ok || ver.tombstone {
+	switch {
+	case !ok || ver.tombstone:
 		return "", nil
+	case ver == it.newest():
+		return v.Load(Entry(it.kv))
 	}
-	return v.record(it, ver)
+	return v.read(key, ver)
 }
