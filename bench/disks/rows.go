@@ -52,6 +52,7 @@ func scenes() []scene {
 		{clusterConfig: fewKeys, rows: []row{
 			upkeepRow("an empty page cache", 3, (*cluster).evictFiles, (*cluster).quiet),
 		}},
+		{clusterConfig: usual, rows: []row{coldValuesRow()}},
 		{clusterConfig: single, rows: []row{{
 			name:  fmt.Sprintf("wide: %d puts/s, a defragmentation", trickleRate),
 			model: disklab.Wide, prepare: (*cluster).overwriteAndCompact, inTurn: true,

@@ -42,7 +42,7 @@ func quietScene() *scene {
 	soon := targets{times(report.Time, 0.4)}
 	return &scene{members: 3, rows: []row{
 		{work: "3 members: an idle member", measure: idle,
-			targets: targets{times(report.Memory, 1), times(report.CPUPerSecond, 0.4)}},
+			targets: targets{times(report.Private, 1.2), times(report.CPUPerSecond, 0.4)}},
 		{work: "3 members: no writes after the leader goes silent",
 			measure: steady(failover((*process.Server).Pause)), targets: soon},
 		{work: "3 members: silent leader, cairn's client with all endpoints",

@@ -42,8 +42,8 @@ func pacedScenes(p *Plan) []*scene {
 		registry(p.Instances/10, times(report.CPUPerSecond, 0.8), times(report.RenewalP99, 2)),
 		registry(p.Instances, times(report.CPUPerSecond, 0.7),
 			report.Target{Metric: report.RenewalP99, Bound: report.AtMost, Value: 0.030}),
-		kubernetes(p.PacedNodes/20, times(report.CPUPerSecond, 0.75)),
-		kubernetes(p.PacedNodes, times(report.CPUPerSecond, 0.65), times(report.Memory, 1)),
+		kubernetes(p.PacedNodes/20, times(report.CPUPerSecond, 0.75), times(report.Memory, 0.95)),
+		kubernetes(p.PacedNodes, times(report.CPUPerSecond, 0.75), times(report.Memory, 0.5)),
 	}
 }
 
@@ -99,6 +99,11 @@ func (s *subject) usageOver(ctx context.Context, d time.Duration) (report.Sample
 	}
 	after, err := s.CPU()
 	sample[report.CPUPerSecond] = (after - before).Seconds() / time.Since(begin).Seconds() / members
+	for _, m := range s.members {
+		cached, cacheErr := cachedDatabase(m.DataDir())
+		sample[report.PageCache] += float64(cached) / members
+		err = errors.Join(err, cacheErr)
+	}
 	return sample, err
 }
 

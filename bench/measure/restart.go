@@ -39,7 +39,9 @@ func memoryInUse(ctx context.Context, s *subject) (report.Sample, error) {
 		}
 	}
 	m, err := s.Memory()
-	return report.Sample{report.Memory: float64(m.Now)}, err
+	cached, cacheErr := cachedDatabase(s.DataDir())
+	return report.Sample{report.Memory: float64(m.Now), report.PageCache: float64(cached)},
+		errors.Join(err, cacheErr)
 }
 
 // restart kills the server, so that the end of its log is not yet in the database, and measures the

@@ -95,7 +95,8 @@ func scenes(p *Plan) []*scene {
 		revokeOne(p, 0), revokeOne(p, 4000), revokeOne(p, 200), revokeOne(p, 2),
 		{rows: []row{{work: fmt.Sprintf("leased: %d keys expire, %d for each lease", p.Keys, keysPerLease),
 			measure: keysExpire, once: true, targets: shortWaits}}},
-	}, shapeScenes(p), busyScenes(p), noisyScenes(), pacedScenes(p), cornerScenes(p))
+	}, shapeScenes(p), busyScenes(p), noisyScenes(), pacedScenes(p), cornerScenes(p),
+		valueScenes(p))
 }
 
 // loadLarge puts each key of the large store.

@@ -10,9 +10,9 @@ import (
 
 func TestThePagesShowAPacedLoad(t *testing.T) {
 	etcd := []report.Sample{{report.CPUPerSecond: 0.3, report.Memory: 200e6, report.P99: 0.02,
-		report.Failed: 7}}
+		report.Failed: 7, report.PageCache: 90e6}}
 	cairn := []report.Sample{{report.CPUPerSecond: 0.1, report.Memory: 400e6, report.P99: 0.01,
-		report.Failed: 0}}
+		report.Failed: 0, report.PageCache: 45e6}}
 	pages, err := render(root, &report.Report{Rows: []*report.Row{
 		{Work: "paced: Kubernetes with 2000 nodes", Etcd: etcd, Cairn: cairn},
 		{Work: "paced: a registry of 2000 instances", Etcd: etcd, Cairn: cairn}}})
@@ -20,7 +20,8 @@ func TestThePagesShowAPacedLoad(t *testing.T) {
 
 	const row = "| Kubernetes with 2,000 nodes"
 	require.Contains(t, pages[page], row+" | 100 ms / 300 ms: 3.0 | "+
-		"400.0 MB / 200.0 MB: 0.50, **cairn loses** | 10.0 ms / 20.0 ms: 2.0 | |\n")
+		"400.0 MB / 200.0 MB: 0.50, **cairn loses** | 45.0 MB / 90.0 MB: 2.0 | "+
+		"10.0 ms / 20.0 ms: 2.0 | |\n")
 	require.Contains(t, pages[page], "2,000 nodes, failed calls: etcd 7, cairn 0.\n")
 	require.Contains(t, pages[allRows],
 		row+" | resident memory | 200.0 MB | 400.0 MB | 0.50, **cairn loses** |\n")

@@ -32,7 +32,8 @@ var (
 		report.MaxWrite)
 	idle = show("3 members: an idle", "an idle member of 3",
 		report.CPUPerSecond, report.Memory, report.Private)
-	loaded = show("memory with .* after load", "large store: memory", report.Memory)
+	loaded = show("memory with .* after load", "large store: memory", report.Memory,
+		report.PageCache)
 )
 
 // The summary has one figure of each of these rows, too.
@@ -84,6 +85,10 @@ var rows = []row{
 	show("5 ms apart", "3 members, 5 ms apart: 1 client renews many leases at the leader",
 		report.Throughput),
 	loaded,
+	show("values: a page .*, cold", "a page of 500 pods that nobody has read", report.Time),
+	show("values: a page .*, read before", "a page of 500 pods that was read before", report.Time),
+	show("values: 200 clients", "3 members: 200 clients put 1 KB",
+		report.Throughput, report.Memory, report.PageCache),
 	show("kill -9 to serving", "large store: restart after `kill -9`", report.Time),
 	show("backup of", "large store: backup", report.Time, report.MaxWrite),
 	show("restore a backup", "large store: restore", report.Time),

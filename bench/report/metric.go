@@ -41,6 +41,7 @@ const (
 
 	CPUPerSecond Metric = "CPU in a second"
 	Private      Metric = "resident without files"
+	PageCache    Metric = "database in the page cache"
 
 	Delay       Metric = "delay, p99"
 	MaxDelay    Metric = "delay, longest"
@@ -73,7 +74,7 @@ const (
 
 var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Window, RenewalP99, Slowed,
 	MaxRead, MaxWrite, Failed, PutP50, PutP99, GetP50, GetP99, Lost, Elections, Calls,
-	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
+	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, PageCache, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
 	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, ColdBytes, ReadBytes,
 	OfChecksum, OfLoad, OfTenth, Passes, OfRestored, OfFewWorkers}
@@ -89,7 +90,7 @@ func (m Metric) unit() string {
 	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored,
 		OfTenth, OfLoad, OfFewWorkers:
 		return "ratio"
-	case Memory, Private, Growth, Size, ColdBytes, ReadBytes:
+	case Memory, Private, PageCache, Growth, Size, ColdBytes, ReadBytes:
 		return "bytes"
 	}
 	return "s"
