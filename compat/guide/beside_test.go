@@ -102,7 +102,7 @@ func TestTryCairnBesideEtcd(t *testing.T) {
 	t.Parallel()
 	etcd, cairn, err := process.Build()
 	must(t, err)
-	blocks, err := manual.Read("../../docs/guide/beside-etcd.md")
+	blocks, _, err := manual.Split(guidePage, trialSection)
 	must(t, err)
 	var commands []any
 	var shown []manual.Block

@@ -62,25 +62,28 @@ done
 await 'cairn get app/color --endpoints 10.0.0.1:2379 | grep blue'
 `
 
+const (
+	guidePage    = "../../docs/guide/from-etcd.md"
+	trialSection = "## Try cairn beside your etcd"
+)
+
 func TestMoveFromEtcdAndBack(t *testing.T) {
 	etcd, cairn, err := process.Build()
 	must(t, err)
 	var commands []any
 	var shown []manual.Block
-	for _, page := range []string{"from-etcd.md", "back-to-etcd.md"} {
-		blocks, err := manual.Read("../../docs/guide/" + page)
-		must(t, err)
-		for _, b := range blocks {
-			if b.Language == "sh" {
-				commands = append(commands, b.Text)
-			} else {
-				shown = append(shown, b)
-			}
+	_, blocks, err := manual.Split(guidePage, trialSection)
+	must(t, err)
+	for _, b := range blocks {
+		if b.Language == "sh" {
+			commands = append(commands, b.Text)
+		} else {
+			shown = append(shown, b)
 		}
 	}
 	outputs := []string{"check", "move", "move", "finish", "export"}
 	if len(commands) != strings.Count(steps, "%s") || len(shown) != len(outputs) {
-		t.Fatalf("the pages have %d commands and %d outputs", len(commands), len(shown))
+		t.Fatalf("the page has %d commands and %d outputs", len(commands), len(shown))
 	}
 	port, err := ports.Block(2)
 	must(t, err)

@@ -74,7 +74,7 @@ func (j *judge) learner(r *survey.Report) {
 			Member: r.Member,
 			What:   "is a learner beside etcd: it has no vote, and raises no alarm",
 			Advice: "compare it with a voter, and remove it when you have seen enough " +
-				"(docs/guide/beside-etcd.md)",
+				"(docs/guide/from-etcd.md)",
 			Commands: []words.Command{words.Cairn("ctl", "check",
 				"--against", j.endpoint(r.Member), "--endpoints", j.voter())},
 		})

@@ -122,7 +122,7 @@ func (m *migration) run() error {
 		old = etcds(visits)
 	}
 	m.say("All members run cairn. The files of the etcds are still in `member` of each data " +
-		"directory.\nThe way back: docs/guide/back-to-etcd.md")
+		"directory.\nThe way back: \"Go back to etcd\" in docs/guide/from-etcd.md")
 	m.sayUpgrade(visits)
 	return nil
 }
