@@ -55,6 +55,13 @@ func (a *App) WithClient(
 	return work(ctx, c)
 }
 
+// OutlastSignals keeps a second signal from ending the process, until the caller calls the result.
+// It is for a stop whose steps all have limits: timeout(1) sends two signals at once.
+func (a *App) OutlastSignals(ctx context.Context) context.CancelFunc {
+	_, stop := a.Interruptible(context.WithoutCancel(ctx))
+	return stop
+}
+
 // Paced makes each call of Do a paced one.
 func (a *App) Paced(kv client.KV) client.KV { return pacedKV{kv, a} }
 

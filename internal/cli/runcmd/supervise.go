@@ -26,10 +26,12 @@ func (o *options) supervise(a *command.App, cmd *cobra.Command) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		cfg, err := o.instance(ctx, a, c)
-		if err == nil {
-			result = service.Run(ctx, cfg)
+		if err != nil {
+			return err
 		}
-		return err
+		defer a.OutlastSignals(ctx)()
+		result = service.Run(ctx, cfg)
+		return nil
 	})
 	switch {
 	case err != nil:
@@ -97,7 +99,8 @@ func (o *options) programOf(a *command.App) service.Program {
 	return func(variables []string, stop <-chan struct{}, ended func()) supervise.Result {
 		c := supervise.Command{Args: o.program, Env: append(os.Environ(), variables...),
 			Stdin: a.Stdin, PassesInput: true, Stdout: a.Stdout, Stderr: a.Stderr,
-			Lease: supervise.Endless{}, Stop: stop, Ended: ended}
+			Lease: supervise.Endless{}, Stop: stop, Ended: ended,
+			Shielded: o.service != ""} // it has to serve until it has left the list
 		return c.Run()
 	}
 }

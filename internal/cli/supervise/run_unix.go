@@ -26,6 +26,7 @@ type order struct {
 	Interrupted bool // with Stop: the terminal has sent SIGINT to the command
 	Terminal    bool // the command reads from the terminal
 	Server      bool // see Command.Ended
+	Shielded    bool // see Command.Shielded
 }
 
 // report is a message of the supervisor. The last one has the result.
@@ -69,7 +70,7 @@ func (c *Command) Run() Result {
 		ended <- r
 	}()
 	ttl, stop, lost := c.Lease.TTL(), c.Stop, c.Lost
-	o := order{Terminal: isOwnTerminal(c.Stdin), Server: c.Ended != nil}
+	o := order{Terminal: isOwnTerminal(c.Stdin), Server: c.Ended != nil, Shielded: c.Shielded}
 	for isLost := false; ; {
 		now := systemClock() // first, so that a pause here makes the times earlier
 		leaseEnd := now + time.Until(c.Lease.ValidUntil())
@@ -83,7 +84,8 @@ func (c *Command) Run() Result {
 			return r
 		case <-stop:
 			signal.Stop(interrupts) // it waits for a signal that is being delivered
-			o.Stop, o.Interrupted, stop = true, len(interrupts) > 0 && inForeground(), nil
+			o.Interrupted = !c.Shielded && len(interrupts) > 0 && inForeground()
+			o.Stop, stop = true, nil
 		case <-lost:
 			isLost, lost = true, nil
 		case <-time.After(ttl / looksPerTTL):

@@ -3,8 +3,8 @@
 //
 // The caller may be killed or stopped at any time. So on Unix, a second process of this program,
 // the supervisor, is the parent of the command. It knows until when the lease lasts. The command
-// stays in the caller's process group, and so has the terminal whenever the caller has it. The
-// supervisor leaves that group.
+// stays in the caller's process group, unless it is Shielded, and so has the terminal whenever the
+// caller has it. The supervisor leaves that group.
 package supervise
 
 import (
@@ -60,6 +60,9 @@ type Command struct {
 	// Ended makes the command a server. Run calls it as soon as the first process has ended, and
 	// stops the processes that are left, instead of waiting for them.
 	Ended func()
+	// Shielded gives a server a session of its own on Unix. So Ctrl-C, and each other signal to the
+	// caller's process group, ends it only through Stop. It can still read the terminal.
+	Shielded bool
 }
 
 // Result says how a command has ended.

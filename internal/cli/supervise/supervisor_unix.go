@@ -3,6 +3,7 @@
 package supervise
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -102,7 +103,8 @@ func readOrders() <-chan order {
 func (s *supervisor) start(path string, args []string, input *os.File) error {
 	adoptOrphans()
 	cmd := &exec.Cmd{Path: path, Args: args, Stdout: os.Stdout, Stderr: os.Stderr,
-		SysProcAttr: child.DieWithParent()}
+		SysProcAttr: cmp.Or(child.DieWithParent(), &unix.SysProcAttr{})}
+	cmd.SysProcAttr.Setsid = s.order.Shielded
 	if input != nil {
 		defer func() { _ = input.Close() }()
 		cmd.Stdin = input

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -85,6 +86,27 @@ func (s *scene) finishService(victim *command) {
 	})
 	s.touch("finish")
 	require.Zero(s.t, victim.exitCode(), victim.out)
+}
+
+// A terminal and timeout(1) signal the whole process group, and timeout(1) does that twice.
+func TestSignalsToTheProcessGroupStopAServiceInOrder(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, noMishap)
+	c := s.bystander("run", "--service", "web", "--addr", healthPage(t, new(atomic.Bool)),
+		"--ttl", bystanderSeconds, "--shutdown-delay", "0s", "--", "sh", "-c", `
+		trap 'echo "listed at the stop: [$("$0" get web/ --prefix)]"
+			until [ -e finish ]; do sleep 0.05; done; exit 0' TERM
+		echo begun; sleep 3600 & wait`, process.Binary)
+	c.says("begun")
+	c.says("the instance is listed")
+	c.harm("Ctrl-C")
+	testtime.Until(t, "the stop of the program", func() bool {
+		return c.ended() || strings.Contains(c.out.String(), "at the stop")
+	})
+	require.Contains(t, c.out.String(), "listed at the stop: []")
+	c.signalGroup(syscall.SIGTERM)
+	s.touch("finish")
+	require.Zero(t, c.exitCode(), c.out)
 }
 
 func TestAServiceRegistersInARestoredCluster(t *testing.T) {
