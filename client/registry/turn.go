@@ -66,8 +66,9 @@ func (e *Entry) AwaitTurn(ctx context.Context, changed int64, waiting func(error
 	s := e.registration.service
 	t := &Turn{client: s.Client, id: turnID(e.announcement.Service),
 		life: turnTTLs * session.Life(s.TTL)}
+	c := &change{revision: changed}
 	for {
-		err := e.tryTurn(ctx, t, changed)
+		err := e.tryTurn(ctx, t, c)
 		if err == nil {
 			break
 		}
@@ -88,9 +89,35 @@ func (e *Entry) AwaitTurn(ctx context.Context, changed int64, waiting func(error
 	return t, nil
 }
 
-func (e *Entry) tryTurn(ctx context.Context, t *Turn, changed int64) error {
+// change asks for a restart.
+type change struct {
+	revision int64
+	// others were listed at the revision. It is read once, because the wait may outlast the history.
+	others map[string]int64
+}
+
+func (e *Entry) readOthers(ctx context.Context, c *change) error {
+	if c.others != nil {
+		return nil
+	}
+	switch all, err := e.listed(ctx, c.revision); {
+	case errors.Is(err, rpctypes.ErrCompacted), errors.Is(err, rpctypes.ErrFutureRev):
+		c.others = map[string]int64{}
+	case err != nil:
+		return err
+	default:
+		delete(all, e.Addr()) // an unhealthy instance may need the change
+		c.others = all
+	}
+	return nil
+}
+
+func (e *Entry) tryTurn(ctx context.Context, t *Turn, c *change) error {
 	ctx, cancel := context.WithTimeout(ctx, callWithin)
 	defer cancel()
+	if err := e.readOthers(ctx, c); err != nil {
+		return err
+	}
 	// A grant that fails would be an entry in the log of the cluster.
 	switch lease, err := t.client.TimeToLive(ctx, t.id); {
 	case err != nil:
@@ -99,17 +126,11 @@ func (e *Entry) tryTurn(ctx context.Context, t *Turn, changed int64) error {
 		return errTurnTaken
 	}
 
-	before, err := e.listed(ctx, changed)
-	isGone := errors.Is(err, rpctypes.ErrCompacted) || errors.Is(err, rpctypes.ErrFutureRev)
-	if err != nil && !isGone {
-		return err
-	}
 	now, err := e.listed(ctx, 0)
 	if err != nil {
 		return err
 	}
-	delete(before, e.Addr()) // an unhealthy instance may need the change
-	if missing := missingSince(changed, before, now); missing != "" {
+	if missing := missingSince(c.revision, c.others, now); missing != "" {
 		return fmt.Errorf("%s has left, and no instance has become healthy with the new settings. "+
 			"Start an instance, or change the settings again", missing)
 	}
