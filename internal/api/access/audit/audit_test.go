@@ -337,11 +337,21 @@ func TestCloseFreesWaiters(t *testing.T) {
 	require.NoError(t, <-closed)
 }
 
+// Only systemd creates the directory that "cairn cluster new" names.
+func TestOpenCreatesTheDirectory(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "log", "cairn", "audit.log")
+	l, err := Open(config(path))
+	require.NoError(t, err)
+	require.NoError(t, l.Close())
+	require.FileExists(t, path)
+}
+
 func TestFileThatCannotBeOpened(t *testing.T) {
 	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(dir+"/file", nil, 0o600))
 	for want, change := range map[string]func(*Config){
 		"is a directory":        func(c *Config) { c.Path = dir },
-		"no such file or direc": func(c *Config) { c.Path = dir + "/a/b" },
+		"create that directory": func(c *Config) { c.Path = dir + "/file/b" },
 	} {
 		c := config(filepath.Join(dir, "x"))
 		change(&c)

@@ -11,6 +11,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,9 +76,13 @@ type Log struct {
 	recalling sync.Mutex
 }
 
-// Open opens the file and starts the log. If the file cannot be written, the caller learns it at
-// once.
+// Open opens the file and starts the log. It creates the directory, as a member creates its data
+// directory. If the file cannot be written, the caller learns it at once.
 func Open(cfg Config) (*Log, error) {
+	if err := os.MkdirAll(filepath.Dir(cfg.Path), 0o700); err != nil {
+		return nil, fmt.Errorf("--audit-log: %w: create that directory for the user of the member, "+
+			"or name another file", err)
+	}
 	f, err := os.OpenFile(cfg.Path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("--audit-log: %w", err)
