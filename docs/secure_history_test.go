@@ -42,6 +42,10 @@ func TestANewClusterShowsAndUndoesAnOldMistake(t *testing.T) {
 	require.Contains(t, sh(`mv prod/clients/shop kept
 		! cairn cluster client prod shop --prefix app/ --read-only; mv kept prod/clients/shop`),
 		"shop has other")
+	// The first certificate of report would gain it.
+	require.Contains(t, sh(`mv prod/clients/report kept
+		! cairn cluster client prod report --prefix app/; mv kept prod/clients/report`),
+		"report has other")
 
 	history := sh(`{ as shop del app/color; cairn lease revoke $(cairn lease list | tail -1)
 		cairn put later x; cairn compaction --physical 6

@@ -158,7 +158,8 @@ func (s *clusterSetup) checkUnused(ctx context.Context, c client.Auth, user, rol
 		key := string(p.Key)
 		isAsked := slices.Contains(s.prefixes, key) &&
 			string(p.RangeEnd) == client.GetPrefixRangeEnd(key)
-		if !isAsked || (s.readOnly && p.PermType != client.PermRead) { // older certificates write
+		// The role also serves older certificates, which must neither gain nor lose a right.
+		if !isAsked || s.readOnly != (p.PermType == client.PermRead) {
 			return more
 		}
 	}
