@@ -214,6 +214,7 @@ export interface Change {
   created?: boolean;
   size?: Int64;
   lease?: Int64;
+  ending?: Version["ending"];
 }
 
 export interface EventBatch {

@@ -13,12 +13,11 @@
 package inspectpb
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -2961,6 +2960,7 @@ type Change struct {
 	Created       bool                   `protobuf:"varint,5,opt,name=created,proto3" json:"created,omitempty"`
 	Size          int64                  `protobuf:"varint,6,opt,name=size,proto3" json:"size,omitempty"` // of the value
 	Lease         int64                  `protobuf:"varint,7,opt,name=lease,proto3" json:"lease,omitempty"`
+	Ending        Version_Ending         `protobuf:"varint,8,opt,name=ending,proto3,enum=cairn.inspect.v1.Version_Ending" json:"ending,omitempty"` // of a deleted key, if this member knows it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3042,6 +3042,13 @@ func (x *Change) GetLease() int64 {
 		return x.Lease
 	}
 	return 0
+}
+
+func (x *Change) GetEnding() Version_Ending {
+	if x != nil {
+		return x.Ending
+	}
+	return Version_UNKNOWN
 }
 
 type AccessRequest struct {
@@ -3768,7 +3775,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\achanges\x18\x01 \x03(\v2\x18.cairn.inspect.v1.ChangeR\achanges\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x03R\x05count\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x03R\brevision\x12\x1c\n" +
-	"\tcompacted\x18\x04 \x01(\bR\tcompacted\"\xa8\x01\n" +
+	"\tcompacted\x18\x04 \x01(\bR\tcompacted\"\xe2\x01\n" +
 	"\x06Change\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12\x10\n" +
@@ -3776,7 +3783,8 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x18\n" +
 	"\acreated\x18\x05 \x01(\bR\acreated\x12\x12\n" +
 	"\x04size\x18\x06 \x01(\x03R\x04size\x12\x14\n" +
-	"\x05lease\x18\a \x01(\x03R\x05lease\"\x86\x01\n" +
+	"\x05lease\x18\a \x01(\x03R\x05lease\x128\n" +
+	"\x06ending\x18\b \x01(\x0e2 .cairn.inspect.v1.Version.EndingR\x06ending\"\x86\x01\n" +
 	"\rAccessRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1b\n" +
@@ -3925,36 +3933,37 @@ var file_api_inspect_v1_inspect_proto_depIdxs = []int32{
 	31, // 24: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
 	33, // 25: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
 	35, // 26: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
-	39, // 27: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
-	38, // 28: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
-	33, // 29: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
-	33, // 30: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
-	39, // 31: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
-	3,  // 32: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
-	13, // 33: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
-	17, // 34: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
-	20, // 35: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
-	23, // 36: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
-	26, // 37: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
-	29, // 38: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
-	32, // 39: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
-	36, // 40: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
-	40, // 41: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
-	4,  // 42: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
-	14, // 43: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
-	18, // 44: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
-	21, // 45: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
-	24, // 46: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
-	27, // 47: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
-	30, // 48: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
-	34, // 49: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
-	37, // 50: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
-	41, // 51: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
-	42, // [42:52] is the sub-list for method output_type
-	32, // [32:42] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	1,  // 27: cairn.inspect.v1.Change.ending:type_name -> cairn.inspect.v1.Version.Ending
+	39, // 28: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
+	38, // 29: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
+	33, // 30: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
+	33, // 31: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
+	39, // 32: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
+	3,  // 33: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
+	13, // 34: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
+	17, // 35: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
+	20, // 36: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
+	23, // 37: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
+	26, // 38: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
+	29, // 39: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
+	32, // 40: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
+	36, // 41: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
+	40, // 42: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
+	4,  // 43: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
+	14, // 44: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
+	18, // 45: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
+	21, // 46: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
+	24, // 47: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
+	27, // 48: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
+	30, // 49: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
+	34, // 50: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
+	37, // 51: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
+	41, // 52: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
+	43, // [43:53] is the sub-list for method output_type
+	33, // [33:43] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_api_inspect_v1_inspect_proto_init() }

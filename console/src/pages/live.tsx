@@ -226,6 +226,11 @@ const showEvery = 500; // milliseconds: nobody reads faster
 const hiddenFor = 60_000;
 const paused = signal(false);
 
+function Happening({ of }: { of: Change }) {
+  if (of.deleted) return <span class="bad">{t.endings[of.ending ?? "UNKNOWN"]}</span>;
+  return <>{of.created ? t.wasCreated : t.wasChanged}</>;
+}
+
 function Events({ prefix }: { prefix: Bytes }) {
   const [changes, setChanges] = useState<Change[]>([]);
   const [error, setError] = useState<CallError | undefined>();
@@ -317,7 +322,7 @@ function Events({ prefix }: { prefix: Bytes }) {
                 <tr key={`${c.revision} ${c.key}`}>
                   <td class="mono quiet">{c.time ? clock(num(c.time)) : "–"}</td>
                   <td>
-                    {c.deleted ? <span class="bad">{t.wasDeleted}</span> : c.created ? t.wasCreated : t.wasChanged}
+                    <Happening of={c} />
                   </td>
                   <td>
                     <KeyName name={fromBase64(c.key)} />

@@ -309,7 +309,6 @@ export const en = {
   change: "Change",
   wasCreated: "created",
   wasChanged: "changed",
-  wasDeleted: "deleted",
   endings: {
     DELETED: "deleted",
     REVOKED: "its lease was revoked",

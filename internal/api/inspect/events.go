@@ -278,13 +278,17 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 		e.next = next
 	}
 	b.Revision = e.next - 1
+	ended := e.s.member.View().Endings
 	for _, c := range last {
 		if e.s.cfg.Past != nil && e.s.timeOf(c.revision) == 0 {
 			c.time = 0 // the member has caught up with it
 		}
-		b.Changes = append(b.Changes, &inspectpb.Change{Time: c.time, Revision: c.revision,
-			Key: []byte(c.key), Deleted: c.deleted, Created: c.created, Size: int64(c.size),
-			Lease: c.lease})
+		one := &inspectpb.Change{Time: c.time, Revision: c.revision, Key: []byte(c.key),
+			Deleted: c.deleted, Created: c.created, Size: int64(c.size), Lease: c.lease}
+		if c.deleted {
+			one.Ending = endingOfCause[ended.At(c.revision).Cause]
+		}
+		b.Changes = append(b.Changes, one)
 	}
 	return b, nil
 }

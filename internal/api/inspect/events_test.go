@@ -69,6 +69,31 @@ func TestEventsAreMerged(t *testing.T) {
 	require.Empty(t, s.feed.changes)
 }
 
+func TestEventsSayHowAKeyHasEnded(t *testing.T) {
+	m := apitest.NewMember(t)
+	s := New(Config{Member: m})
+	next, leave := s.feed.join(m.Hub())
+	defer leave()
+	e := &events{s: s, next: next, q: &inspectpb.EventsRequest{
+		Ranges: []*inspectpb.Interval{{Key: []byte("a")}}}}
+	require.NoError(t, e.check(t.Context()))
+	for range 2 {
+		m.Command(wire.KindPut, &pb.PutRequest{Key: []byte("a")})
+		m.Command(wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("a")})
+	}
+	m.Command(wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: 1, TTL: 60})
+	m.Command(wire.KindPut, &pb.PutRequest{Key: []byte("a"), Lease: 1})
+	m.Command(wire.KindLeaseRevoke, &pb.LeaseRevokeRequest{ID: 1})
+
+	b, err := e.batch(t.Context())
+	require.NoError(t, err)
+	var endings []inspectpb.Version_Ending
+	for _, c := range b.Changes {
+		endings = append(endings, c.Ending)
+	}
+	require.Equal(t, "[UNKNOWN DELETED UNKNOWN DELETED UNKNOWN LEASE_ENDED]", fmt.Sprint(endings))
+}
+
 func TestEventsLoseTheMirrorWhenItCloses(t *testing.T) {
 	m := apitest.NewMember(t)
 	m.PutV2(machine.MirrorRecord, "m")
