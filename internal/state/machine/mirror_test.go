@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -81,6 +82,7 @@ func TestMirror(t *testing.T) {
 	require.Equal(t, "m", m.View().Mirror)
 	eff := do(wire.KindV2, (&wire.V2Request{Method: wire.V2Sync, Time: at}).Append(nil))
 	require.Len(t, eff.Changes, 2)
+	require.Equal(t, endings.Expired, m.View().Endings.At(m.View().KV.Rev()).Cause)
 	require.Equal(t, []string{"m/a/_h=2@3", "taken/x=v@2"}, all())
 
 	op := func(d *pb.DeleteRangeRequest) *pb.RequestOp {

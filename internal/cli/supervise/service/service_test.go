@@ -316,3 +316,22 @@ func TestATurnInDoubtStopsNoProgram(t *testing.T) {
 	f.settings = unreadable
 	require.Equal(t, endTurn, nextStep(f))
 }
+
+func TestAnUndoThatTheWatchHasNotReportedKeepsTheProgram(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.set("exits")
+		synctest.Wait()
+		w.do(func() { w.setting = "old" })
+		w.after(time.Minute, "+old")
+		require.Equal(t, 1, w.starts())
+	})
+}
+
+// Callers could not find the restarted instance yet, so the next one must not leave.
+func TestATurnLastsUntilTheInstanceIsListedAgain(t *testing.T) {
+	f := facts{program: running, health: health{healthy: true, goodInRow: goodChecks},
+		announced: true, turn: used}
+	require.Equal(t, wait, nextStep(f))
+	f.listed = true
+	require.Equal(t, endTurn, nextStep(f))
+}
