@@ -76,9 +76,7 @@ stopped as that of "cairn lock" is: with the worker, and when the task is lost.`
 
 // work returns nil when the user has stopped it. The end of the loop gives back an open task.
 func (w *worker) work(ctx context.Context, q queue.Queue) error {
-	// A second signal must not cut the stop short: timeout(1) sends two. Each step has a limit.
-	_, stopCatching := w.Interruptible(context.WithoutCancel(ctx))
-	defer stopCatching()
+	defer w.OutlastSignals(ctx)()
 	q.TTL = time.Duration(w.ttl) * time.Second
 	if err := checkAccess(ctx, q); err != nil {
 		return unlessStopped(ctx, err)
@@ -164,7 +162,14 @@ func (w *worker) handle(ctx context.Context, q queue.Queue, task *queue.Task) er
 			words.Counted(int64(min(task.Attempts, w.attempts)), "attempt"), r.Failure,
 			words.ShellWord(q.Name), words.ShellWord(task.ID))
 	}
-	switch err := w.insist(ctx, store); {
+	err := w.insist(ctx, store)
+	if end == setAside && err != nil && !errors.Is(err, queue.ErrTaken) && ctx.Err() == nil {
+		// A size or a limit may forbid it. Then this one task would end each worker.
+		report = fmt.Sprintf("Task %s cannot be set aside, and stays in the queue: %v. "+
+			"To drop it, run: cairn del %s", id, err, words.ShellWord(q.Name+"/"+task.ID))
+		err = w.insist(ctx, task.Release)
+	}
+	switch {
 	case errors.Is(err, queue.ErrTaken):
 		w.Note("Task %s no longer belongs to this worker. Another one may run it again.", id)
 	case err != nil:
