@@ -10,34 +10,11 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Fetch gets a database from a member, by one of its peer URLs, and the index it belongs to.
 type Fetch func(ctx context.Context, url string) (index uint64, image io.ReadCloser, err error)
-
-// WriteImage writes the present state as snapshot.WriteState does. index is told before the first
-// byte is written.
-func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer, stream bool) error {
-	return h.writeState(ctx, func(v *machine.View) { index(v.Applied) }, w, stream)
-}
-
-func (h *Host) writeState(
-	ctx context.Context, begin func(*machine.View), w io.Writer, stream bool,
-) error {
-	records, v, err := h.Snapshot(ctx)
-	if err != nil {
-		return err
-	}
-	defer records.Release()
-	if v.Corrupt(h.cfg.MemberID) || h.Verdict().Quarantined || h.halted() {
-		return wire.ErrCorrupt
-	}
-	paced, w := h.pacedFor(records, w)
-	begin(v)
-	return snapshot.WriteState(ctx, w, paced, snapshot.Form{Stream: stream})
-}
 
 // Heal replaces this member's database by a copy of another member's. It carries out the steps that
 // integrity.Heal chooses.
