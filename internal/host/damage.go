@@ -1,15 +1,12 @@
 package host
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
-	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
@@ -78,24 +75,3 @@ func (h *Host) haltAt(err error) bool {
 }
 
 func (h *Host) halted() bool { return h.life.halt.Load() != nil }
-
-// installCopy is the step integrity.HealInstall.
-func (h *Host) installCopy(ctx context.Context, mc *machine.Machine) (err error) {
-	v := mc.View()
-	if stopped := h.inRound(context.Background(), func(r *replica.Replica) {
-		if err = r.InstallCopy(v); err == nil {
-			h.received.put(v.Applied, mc)
-		}
-	}); stopped != nil {
-		return errors.Join(stopped, mc.Engine().Close())
-	}
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, h.RequestTimeout())
-	defer cancel()
-	if err := h.effective.await(ctx, h.life.stop, v.Applied); err != nil {
-		return fmt.Errorf("the database of the other member is not in use yet: %w", err)
-	}
-	return h.Read(ctx) // so that the view has this member's last alarm
-}

@@ -184,16 +184,16 @@ func TestAReceivedDatabaseDoesNotFillTheDisk(t *testing.T) {
 	for start, left := range map[string]int{"cairn pairs 1\n": 310 << 20, "a file": 660 << 20} {
 		synctest.Test(t, func(t *testing.T) {
 			disk := &fillingDisk{free: 1 << 30}
-			h := &Host{cfg: Config{FS: disk}, start: time.Now(), life: newLifecycle(),
-				shared: new(replica.Shared)}
-			r := h.whileDiskHasRoom(io.MultiReader(bytes.NewBufferString(start), disk))
+			h := &Host{start: time.Now(), life: newLifecycle()}
+			h.disks = &diskGauge{fs: disk, shared: new(replica.Shared), now: h.now, pause: h.pause}
+			r := h.disks.whileDiskHasRoom(io.MultiReader(bytes.NewBufferString(start), disk))
 			time.Sleep(time.Minute)
 			_, err := io.CopyN(io.Discard, r, 1<<30)
 			require.ErrorIs(t, err, errNoRoom)
 			require.InDelta(t, left, disk.free, checkRoomEvery)
-			require.ErrorIs(t, h.refuseWithoutRoom(t.Context()), errNoRoom)
+			require.ErrorIs(t, h.disks.refuseWithoutRoom(t.Context()), errNoRoom)
 			time.Sleep(4 * time.Minute)
-			require.NoError(t, h.refuseWithoutRoom(t.Context()))
+			require.NoError(t, h.disks.refuseWithoutRoom(t.Context()))
 		})
 	}
 }

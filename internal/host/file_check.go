@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,8 +11,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -38,10 +42,23 @@ var (
 		"files: see its log, and check again")
 )
 
+// checkedMember is what a fileChecker needs of the running member.
+type checkedMember interface {
+	machine() *machine.Machine
+	onApplier(context.Context, func()) error
+	ProposeMessage(context.Context, wire.Kind, proto.Message) (machine.Result, error)
+	RequestTimeout() time.Duration
+}
+
 // fileChecker verifies the files that a start needs, past all caches. A hash cannot do that: the
 // caches answer its reads. One check runs at a time, and all who ask meanwhile share the next one.
 type fileChecker struct {
-	host      *Host
+	member checkedMember
+	life   *lifecycle
+	logger *slog.Logger
+	log    *wal.Log
+	labels *datadir.Databases // it may be nil
+
 	due       signal
 	waiting   atomic.Int32 // callers
 	checkedAt atomic.Int64 // notes.Notes.CheckedAt
@@ -59,9 +76,10 @@ type fileCheck struct {
 
 // newFileChecker takes the time of the last check from the notes. Without one, or with one in the
 // future, the time counts from now.
-func newFileChecker(h *Host) *fileChecker {
-	c := &fileChecker{host: h, due: newSignal()}
-	at, now := h.cfg.Notebook.Saved.CheckedAt, time.Now().Unix()
+func newFileChecker(member checkedMember, life *lifecycle, cfg *Config) *fileChecker {
+	c := &fileChecker{member: member, life: life, logger: cfg.Logger, log: cfg.Log,
+		labels: cfg.Labels, due: newSignal()}
+	at, now := cfg.Notebook.Saved.CheckedAt, time.Now().Unix()
 	if at <= 0 || at > now {
 		at = now
 	}
@@ -119,7 +137,7 @@ func (c *fileChecker) await(ctx context.Context, check *fileCheck, share float64
 		return errCheckLate
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-c.host.life.stop:
+	case <-c.life.stop:
 		return ErrStopping
 	}
 }
@@ -138,7 +156,7 @@ func (c *fileChecker) debt() diskqueue.Debt {
 func (c *fileChecker) run() {
 	for {
 		select {
-		case <-c.host.life.stop:
+		case <-c.life.stop:
 			return
 		case <-c.due:
 		}
@@ -155,10 +173,10 @@ func (c *fileChecker) run() {
 // verify returns nil only if the files are fit for a start. Else it returns errLogDamaged,
 // errCheckFailed, or the damage of the database. The engine also tells its owner of that.
 func (c *fileChecker) verify() error {
-	h, began := c.host, time.Now()
-	disk := vfs.NewUncachedReader(h.life.ctx, c.debt)
+	began := time.Now()
+	disk := vfs.NewUncachedReader(c.life.ctx, c.debt)
 	var err error
-	if verifier, ok := h.machine().Engine().(vfs.Verifier); ok {
+	if verifier, ok := c.member.machine().Engine().(vfs.Verifier); ok {
 		err = verifier.Verify(disk)
 	}
 	if engine.IsDamage(err) {
@@ -173,29 +191,30 @@ func (c *fileChecker) verify() error {
 		return errLogDamaged
 	case err == nil:
 		c.checkedAt.Store(time.Now().Unix())
-		h.cfg.Logger.Debug("verified the files", "took", time.Since(began).String())
+		c.logger.Debug("verified the files", "took", time.Since(began).String())
 		return nil
 	case disk.Err() == nil && !errors.Is(err, engine.ErrClosed): // a snapshot closes it
-		h.cfg.Logger.Warn("failed to verify the files", "error", err.Error())
+		c.logger.Warn("failed to verify the files", "error", err.Error())
 	}
 	return errCheckFailed
 }
 
 // verifyLabels writes the labels again if one is wrong: the member knows what they have to say.
 func (c *fileChecker) verifyLabels(disk *vfs.UncachedReader) error {
-	h, labels := c.host, c.host.cfg.Labels
-	if labels == nil {
+	if c.labels == nil {
 		return nil
 	}
-	fault := labels.VerifyLabels(disk, h.machine())
+	fault := c.labels.VerifyLabels(disk, c.member.machine())
 	if fault == nil || disk.Err() != nil {
 		return disk.Err()
 	}
 	var err error
 	// Only the applier changes the database in use, and the format.
-	stopped := h.onApplier(h.life.ctx, func() { err = labels.RewriteLabels(h.machine()) })
+	stopped := c.member.onApplier(c.life.ctx, func() {
+		err = c.labels.RewriteLabels(c.member.machine())
+	})
 	if err = errors.Join(stopped, err); err == nil {
-		h.cfg.Logger.Warn("a file that a start needs was damaged or missing, and is written "+
+		c.logger.Warn("a file that a start needs was damaged or missing, and is written "+
 			"again: check the disk, and programs that delete files", "error", fault.Error())
 	}
 	return err
@@ -206,16 +225,16 @@ func (c *fileChecker) verifyLog(disk *vfs.UncachedReader) error {
 	if c.renewing.Load() {
 		return errLogDamaged
 	}
-	err := c.host.log.wal.VerifyOnDisk(disk)
+	err := c.log.VerifyOnDisk(disk)
 	corrupt, damaged := errors.AsType[*wal.CorruptError](err)
 	if !damaged {
 		return err
 	}
 
-	c.host.cfg.Logger.Error("the log is damaged, and the member replaces that part: do not stop "+
+	c.logger.Error("the log is damaged, and the member replaces that part: do not stop "+
 		"it before it logs that this is done, and check its disk", "error", corrupt.Error())
 	c.renewing.Store(true)
-	c.host.life.spawn(func() {
+	c.life.spawn(func() {
 		defer c.renewing.Store(false)
 		c.renewLog()
 	})
@@ -225,15 +244,15 @@ func (c *fileChecker) verifyLog(disk *vfs.UncachedReader) error {
 // renewLog begins a new segment, and waits until a flush has made the earlier ones needless. That
 // takes an entry in the new segment, so it proposes one without an effect.
 func (c *fileChecker) renewLog() {
-	h := c.host
-	for damaged := h.log.wal.Cut(); !h.log.wal.Released(damaged); {
-		ctx, cancel := context.WithTimeout(h.life.ctx, h.RequestTimeout())
+	for damaged := c.log.Cut(); !c.log.Released(damaged); {
+		ctx, cancel := context.WithTimeout(c.life.ctx, c.member.RequestTimeout())
 		// After a failure, the next round proposes it again.
-		_, _ = h.ProposeMessage(ctx, wire.KindAlarm, &pb.AlarmRequest{Action: pb.AlarmRequest_GET})
+		_, _ = c.member.ProposeMessage(ctx, wire.KindAlarm,
+			&pb.AlarmRequest{Action: pb.AlarmRequest_GET})
 		cancel()
-		if clock.Sleep(h.life.ctx, releasePoll) != nil {
+		if clock.Sleep(c.life.ctx, releasePoll) != nil {
 			return
 		}
 	}
-	h.cfg.Logger.Warn("the damaged part of the log is replaced: no data is lost")
+	c.logger.Warn("the damaged part of the log is replaced: no data is lost")
 }

@@ -78,7 +78,7 @@ func TestTheHashOfACompactionChecksNoFiles(t *testing.T) {
 }
 
 func TestATimeInTheFuturePutsNoCheckOff(t *testing.T) {
-	h := &Host{}
-	h.cfg.Notebook.Saved.CheckedAt = time.Now().AddDate(10, 0, 0).Unix()
-	require.LessOrEqual(t, newFileChecker(h).checkedAt.Load(), time.Now().Unix())
+	var cfg Config
+	cfg.Notebook.Saved.CheckedAt = time.Now().AddDate(10, 0, 0).Unix()
+	require.LessOrEqual(t, newFileChecker(nil, nil, &cfg).checkedAt.Load(), time.Now().Unix())
 }

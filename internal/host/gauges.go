@@ -105,7 +105,7 @@ func (h *Host) registerLists(reg prometheus.Registerer) {
 		list(name, help, []string{"disk"}, func(emit emitter) {
 			dirs := map[string]string{"data": h.cfg.DataDir, "wal": h.log.wal.Dir()}
 			for label, dir := range dirs {
-				if d := h.measureDisk(dir); d != nil && d.Total > 0 {
+				if d := h.disks.measure(dir); d != nil && d.Total > 0 {
 					emit(float64(bytes(d)), label)
 				}
 			}

@@ -152,7 +152,7 @@ func TestLongComparisonsOutliveACompaction(t *testing.T) {
 	withData(t, func(t *testing.T, l *lan, hs []*Host) {
 		for _, h := range hs {
 			l.scans(h).large.Store(true)
-			h.measure()
+			h.space.measure()
 		}
 		began := time.Now()
 		var wg sync.WaitGroup

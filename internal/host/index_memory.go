@@ -1,6 +1,8 @@
 package host
 
 import (
+	"log/slog"
+
 	"github.com/cairn-kv/cairn/internal/replica/quota"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
@@ -21,8 +23,8 @@ func (h *Host) limitIndex(v *machine.View) {
 	}
 }
 
-func (h *Host) logIndexFull(index quota.Index) {
-	h.cfg.Logger.Warn("database space exceeded, raising alarm: the index fills the memory of "+
+func logIndexFull(logger *slog.Logger, index quota.Index) {
+	logger.Warn("database space exceeded, raising alarm: the index fills the memory of "+
 		"this member; "+memoryAdvice, "index-bytes", index.Bytes, "index-limit-bytes", index.Limit)
 }
 

@@ -35,7 +35,7 @@ type received struct {
 // database is made ready beside the traffic; raft hears of it when all it takes to use it is to
 // exchange one for the other.
 func (h *Host) ProcessSnapshot(ctx context.Context, m *raftpb.Message, image io.Reader) error {
-	if err := h.refuseWithoutRoom(ctx); err != nil {
+	if err := h.disks.refuseWithoutRoom(ctx); err != nil {
 		return err
 	}
 	index := m.GetSnapshot().GetMetadata().GetIndex()
@@ -44,7 +44,7 @@ func (h *Host) ProcessSnapshot(ctx context.Context, m *raftpb.Message, image io.
 	}
 	began := time.Now()
 	mc, err := datadir.ReceiveSnapshot(ctx, h.cfg.Stores, m.GetSnapshot(),
-		h.whileDiskHasRoom(image))
+		h.disks.whileDiskHasRoom(image))
 	if cairn, known := h.transport.IsCairn(cluster.ID(m.GetFrom())); err == nil && known && !cairn {
 		if err = mc.ReceivedFromEtcd(); err != nil {
 			h.remove(mc)

@@ -26,7 +26,7 @@ func TestNotesWaitForTheEndOfTheUpgrade(t *testing.T) {
 	require.NoError(t, err)
 	h := &Host{shared: r.Shared(), life: newLifecycle()}
 	defer h.life.cancel()
-	h.files = newFileChecker(h)
+	h.files = newFileChecker(h, h.life, &h.cfg)
 	h.state.Store(m)
 	h.cfg.Logger = slog.New(slog.DiscardHandler)
 	saves, failure := 0, errors.New("the disk is full")

@@ -93,7 +93,7 @@ func (h *Host) observe(e replica.Event) {
 		log.Warn("the data of members cannot be compared with those of this one: run `cairn doctor`",
 			"remote-peer-ids", cluster.Join(e.Members))
 	case *replica.IndexFull:
-		h.logIndexFull(e.Index)
+		logIndexFull(h.cfg.Logger, e.Index)
 	case *replica.AlarmWithdrawn:
 		log.Info("the database has room again: withdrawing the alarm NOSPACE", "size", e.InUse,
 			"quota", h.cfg.QuotaBytes)

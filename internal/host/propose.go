@@ -37,13 +37,13 @@ func (h *Host) Submit(ctx context.Context, q machine.Request) (machine.Pending, 
 		h.release(t) // the replica has not kept it
 		switch a.Done = v.Needs; v.Needs {
 		case replica.MeasureDisk:
-			h.checkDisk()
+			h.disks.check()
 		case replica.MeasureDatabase:
-			err = h.makeRoom(ctx, int64(a.Cost))
+			err = h.space.makeRoom(ctx, int64(a.Cost))
 		case replica.ReadAlarms:
 			err = h.Read(ctx)
 		default:
-			h.tellFull(ctx, v.Alarm)
+			h.space.tellFull(ctx, v.Alarm)
 			err = v.Err
 		}
 	}

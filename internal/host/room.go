@@ -17,23 +17,23 @@ var errNoRoom = errors.New("cairn: the disk has no space for the database of ano
 const checkRoomEvery = 16 << 20
 
 // refuseWithoutRoom returns errNoRoom while the member lacks room.
-func (h *Host) refuseWithoutRoom(ctx context.Context) error {
-	after, refuse := h.shared.RefusesSnapshots(h.now())
+func (g *diskGauge) refuseWithoutRoom(ctx context.Context) error {
+	after, refuse := g.shared.RefusesSnapshots(g.now())
 	if !refuse {
 		return nil
 	}
-	return errors.Join(errNoRoom, h.pause(ctx, after))
+	return errors.Join(errNoRoom, g.pause(ctx, after))
 }
 
 // whileDiskHasRoom returns a reader that fails before a received database fills the disk.
-func (h *Host) whileDiskHasRoom(r io.Reader) io.Reader {
-	return &roomReader{in: bufio.NewReader(r), host: h,
-		Reception: replica.Reception{Began: h.now()}}
+func (g *diskGauge) whileDiskHasRoom(r io.Reader) io.Reader {
+	return &roomReader{in: bufio.NewReader(r), disks: g,
+		Reception: replica.Reception{Began: g.now()}}
 }
 
 type roomReader struct {
-	in   *bufio.Reader
-	host *Host
+	in    *bufio.Reader
+	disks *diskGauge
 	replica.Reception
 	checked uint64 // the value of Bytes at the last look at the disk
 }
@@ -53,9 +53,9 @@ func (r *roomReader) Read(b []byte) (n int, err error) {
 }
 
 func (r *roomReader) check() error {
-	h := r.host
-	d := h.measureDisk(h.cfg.DataDir)
-	if d != nil && !h.shared.MayReceiveMore(h.now(), r.Reception, d.Disk) {
+	g := r.disks
+	d := g.measure(g.dataDir)
+	if d != nil && !g.shared.MayReceiveMore(g.now(), r.Reception, d.Disk) {
 		return errNoRoom
 	}
 	r.checked = r.Bytes

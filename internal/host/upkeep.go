@@ -11,7 +11,6 @@ const maxUpkeep = 20 * time.Millisecond
 
 // upkeep is the work that the applier does in steps between its batches.
 type upkeep struct {
-	host    *Host
 	compact compactor
 	index   indexKeeper
 	pacer   pace.Pacer
@@ -19,8 +18,10 @@ type upkeep struct {
 }
 
 func newUpkeep(h *Host) *upkeep {
-	return &upkeep{host: h, compact: compactor{host: h, read: make(chan error, 1)},
-		index: indexKeeper{host: h}, pacer: pace.New(h.requests)}
+	return &upkeep{index: indexKeeper{host: h}, pacer: pace.New(h.requests),
+		compact: compactor{machine: h.machine, holds: h.holdsCompaction, paced: h.paced,
+			metrics: h.cfg.Metrics, logger: h.cfg.Logger, compactions: &h.compactions,
+			weigh: h.flushes.weigh, read: make(chan error, 1)}}
 }
 
 // due reports whether a step waits to be taken.
@@ -29,7 +30,7 @@ func (u *upkeep) due() bool { return u.pause == nil && (u.compact.due() || u.ind
 // share returns how long the steps may run. applying is the time that the last batches took. If
 // compactions fall behind, writers have to slow down, or the database would grow to its quota.
 func (u *upkeep) share(applying time.Duration) time.Duration {
-	if u.compact.due() && u.host.machine().CompactionsBehind() {
+	if u.compact.due() && u.compact.machine().CompactionsBehind() {
 		return applying
 	}
 	return min(applying/4, maxUpkeep)
@@ -44,7 +45,7 @@ func (u *upkeep) run(applying time.Duration) error {
 	if u.pause != nil {
 		return nil
 	}
-	if u.host.machine().Engine().HasBacklog() {
+	if u.compact.machine().Engine().HasBacklog() {
 		// A step could wait for the engine, and all writes would wait for the step.
 		u.pause = time.After(pace.MaxPause)
 		return nil

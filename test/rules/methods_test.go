@@ -14,7 +14,7 @@ import (
 // These limits keep a type from becoming the place of every decision.
 func TestLargeTypesDoNotGrow(t *testing.T) {
 	for name, limit := range map[string]int{
-		"replica.Replica": 140, "host.Host": 190, "server.Server": 66, "lifecycle.Member": 36,
+		"replica.Replica": 140, "host.Host": 172, "server.Server": 66, "lifecycle.Member": 36,
 	} {
 		folder, receiver, _ := strings.Cut(name, ".")
 		method, count := regexp.MustCompile(`(?m)^func \((\w+ )?\*?`+receiver+`\) `), 0
