@@ -11,6 +11,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
+	"github.com/cairn-kv/cairn/internal/api/redirect"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
@@ -243,7 +244,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		FS:         s.fs,
 		SlowApply:  cfg.WarningApplyDuration,
 		Sessions:   s.tokens,
-		Caller:     v3.CallerOf,
+		Caller:     redirect.CallerOf,
 		Machine:    data.machine,
 		Log:        data.log,
 		Recovered:  data.recovered,

@@ -95,6 +95,3 @@ func (g *interceptor) runMovable(ctx context.Context, c redirect.Call, run redir
 		return g.runEndable(ctx, c.From.NeedsLeader, run)
 	})
 }
-
-// CallerOf is redirect.CallerOf.
-func CallerOf(ctx context.Context) wire.Caller { return redirect.CallerOf(ctx) }
