@@ -30,7 +30,9 @@ func follow(t *testing.T, program, dir string) {
 	require.NoError(t, m.Exec(append([]string{program}, standbyLine(dir)...)...))
 	testtime.Until(t, "the standby to follow", func() bool {
 		m.Alive()
-		return strings.Contains(m.Out.String(), "following")
+		// A fixture gets no new objects, so a standby that has read it before says that it waits.
+		out := m.Out.String()
+		return strings.Contains(out, "following") || strings.Contains(out, "keeps its data from")
 	})
 	m.Signal(syscall.SIGTERM)
 	m.AwaitEnd()
