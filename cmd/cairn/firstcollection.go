@@ -16,6 +16,9 @@ func postponeFirstCollection() {
 		return
 	}
 	usual := debug.SetGCPercent(firstCollectionPercent)
+	if usual == firstCollectionPercent {
+		return // it is postponed already
+	}
 	// The first collection frees this object. It has a pointer, so it shares no block with others.
 	runtime.AddCleanup(new(*int), func(percent int) { debug.SetGCPercent(percent) }, usual)
 }

@@ -25,6 +25,7 @@ func TestOnlyTheFirstCollectionIsPostponed(t *testing.T) {
 	t.Setenv("GOGC", "")
 	runtime.GC() // the next one is far away
 	postponeFirstCollection()
+	postponeFirstCollection()
 	require.Equal(t, firstCollectionPercent, percent())
 	runtime.GC()
 	testtime.Until(t, "the usual percentage", func() bool { return percent() == 1000 })
