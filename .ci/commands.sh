@@ -24,7 +24,7 @@ unset CAIRN_BIN CAIRN_PROGRAM ETCD_PROGRAM CAIRN_MATRIX ROUNDS TESTS JOBS LINT_B
 # build_program prepares what all steps read, and prints the path of the program under test.
 build_program() {
 	command -v dpkg-query >/dev/null ||
-		die 'the steps need Debian. On this system, run "make check": see CONTRIBUTING.md'
+		die 'the steps need Debian. On this system, run "make check": see docs/contributing/ci.md'
 	{
 		# The linter and the tests of upgrades need the released commits.
 		if [ "$(git rev-parse --is-shallow-repository)" = true ]; then git fetch --unshallow; fi

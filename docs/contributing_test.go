@@ -33,8 +33,7 @@ func TestIndexesNameAllTestFolders(t *testing.T) {
 
 func TestTheRecipesNameFilesThatExist(t *testing.T) {
 	path := regexp.MustCompile("`((?:internal|client|compat|console|docs|test)/[\\w/.-]+)`")
-	_, recipes, _ := strings.Cut(textOf(t, "../CONTRIBUTING.md"), "\n## Common changes\n")
-	recipes, _, _ = strings.Cut(recipes, "\n## ")
+	recipes := textOf(t, "contributing/changes.md")
 	paths := path.FindAllStringSubmatch(recipes, -1)
 	require.Greater(t, len(paths), 20)
 	for _, m := range paths {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: make release VERSION=0.4.0 [PLATFORMS=linux/amd64]
 #
-# Makes a release of the current commit: see CONTRIBUTING.md. It works in a working tree of its
+# Makes a release: see docs/contributing/release.md. It works in a working tree of its
 # own, so the branch and the tags change only when all steps have passed. It pushes nothing.
 # Another attempt repeats only the checks that have no stored result.
 set -euo pipefail

@@ -16,7 +16,8 @@ import (
 
 // foreignFlags lists, by page, the flags of other programs and the examples of wrong flags.
 var foreignFlags = map[string]string{
-	"CONTRIBUTING.md": "watch fresh",
+	"CONTRIBUTING.md": "watch",
+	"ci.md":           "fresh",
 	"curl.md":         "data-binary etag-save etag-compare",
 	"from-etcd.md":    "etcd-servers",
 	"go-client.md":    "include",

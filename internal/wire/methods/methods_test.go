@@ -39,7 +39,7 @@ func TestEachDescribedMethodHasARow(t *testing.T) {
 
 	for path, m := range described {
 		row := Of(path)
-		require.True(t, row.Known(), "add %s to table.go: see CONTRIBUTING.md", path)
+		require.True(t, row.Known(), "add %s to table.go: see docs/contributing", path)
 		require.Equal(t, m.IsStreamingServer(), row.Shape.Streams(), path)
 		require.Equal(t, m.IsStreamingClient(), row.Shape == Duplex, path)
 	}
