@@ -92,7 +92,7 @@ func (e *Entry) AwaitTurn(ctx context.Context, changed int64, waiting func(error
 // change asks for a restart.
 type change struct {
 	revision int64
-	// others were listed at the revision. It is read once, because the wait may outlast the history.
+	// others were listed at the revision. They are read once: the wait may outlast the history.
 	others map[string]int64
 }
 
