@@ -123,7 +123,7 @@ func (p *peer) askAboutRelease(method, url, question string) (status int, body [
 	if err != nil {
 		return 0, nil, err
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }()
 	body, err = io.ReadAll(io.LimitReader(resp.Body, maxReport))
 	return resp.StatusCode, body, err
 }

@@ -46,7 +46,7 @@ func Visit(
 		v.Err = behind(ctx, err, transport, req.URL)
 		return v
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }()
 	v.Took = time.Since(began)
 	if resp.TLS != nil && len(resp.TLS.PeerCertificates) > 0 {
 		v.CertEnds = resp.TLS.PeerCertificates[0].NotAfter

@@ -166,7 +166,9 @@ func TestEachRestoreFromAnArchiveHasHigherRevisions(t *testing.T) {
 	a.await(seen, 1)
 	old.Stop()
 	a.run("archive", "promote", "--force")
-	var seenIndex struct{ Node struct{ ModifiedIndex uint64 } }
+	var seenIndex struct {
+		Node struct{ ModifiedIndex uint64 }
+	}
 	for _, how := range []string{"--at=latest", "--at=latest", "--follow"} {
 		m := process.NewMember(t, "restored", "--enable-v2")
 		a.run(append([]string{"restore", how}, identity(m)...)...)
