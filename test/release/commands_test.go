@@ -88,7 +88,7 @@ var (
 	flagRow = regexp.MustCompile(
 		`(?m)^ {1,6}((?:--?[a-zA-Z][\w.-]*(?: \w+,|,)? ?)+)(.*(?:\n    \t.*)?)`)
 	flagName    = regexp.MustCompile(`--?([a-zA-Z][\w.-]*)`)
-	flagType    = regexp.MustCompile(`^(u?int\d*|float\d*|duration|strings?|stringArray)\s`)
+	flagType    = regexp.MustCompile(`^(u?int\d*|float\d*|duration|size|strings?|stringArray)\s`)
 	flagDefault = regexp.MustCompile(`\(default:? (.*)\)$`)
 )
 

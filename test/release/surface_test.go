@@ -35,6 +35,13 @@ func (f facts) add(words ...string) {
 	f[strings.Join(strings.Fields(strings.Join(words, " ")), " ")] = true
 }
 
+// offer reports whether a program that relies on a fact keeps working. A flag for a size takes each
+// value of an int flag: see bytesize.Flag.
+func (f facts) offer(fact string) bool {
+	flag, wasInt := strings.CutSuffix(fact, " int")
+	return f[fact] || (wasInt && strings.HasPrefix(fact, "type ") && f[flag+" size"])
+}
+
 // of returns the rest of the facts that begin with a word.
 func (f facts) of(kind string) (all []string) {
 	for _, fact := range slices.Sorted(maps.Keys(f)) {
@@ -94,15 +101,23 @@ func TestProgramsKeepWorking(t *testing.T) {
 	want, accepted := recorded(t), acceptedBreaks(t)
 	found := takeSurvey(t, want)
 	for _, fact := range slices.Sorted(maps.Keys(want)) {
-		if !found[fact] && !isAccepted(accepted, fact) {
+		if !found.offer(fact) && !isAccepted(accepted, fact) {
 			t.Errorf("removed or changed, and not in test/release/breaks.txt: %s", fact)
 		}
 	}
 	for _, line := range accepted {
-		if !strings.HasPrefix(line, goBreak) && (found[line] || !want[line]) {
+		if !strings.HasPrefix(line, goBreak) && (found.offer(line) || !want[line]) {
 			t.Errorf("this is no break, so delete it from test/release/breaks.txt: %s", line)
 		}
 	}
+}
+
+func TestASizeMayReplaceAnIntButNotTheReverse(t *testing.T) {
+	found := facts{"type ctl --a size": true, "type ctl --b int": true}
+	require.True(t, found.offer("type ctl --a int"))
+	require.False(t, found.offer("type ctl --a string"))
+	require.False(t, found.offer("type ctl --b size"))
+	require.False(t, found.offer("type ctl --c int"))
 }
 
 // TestAddRecords is "make records". It replaces the records, and empties the list of breaks.

@@ -3,6 +3,7 @@ package bytesize
 import (
 	"testing"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 )
 
@@ -15,5 +16,16 @@ func TestAFlagTakesNumbersAndSizes(t *testing.T) {
 	}
 	for _, text := range []string{"", "MB", "1,5GB", "-1MB", "9EiB", "50 apples"} {
 		require.ErrorContains(t, NewFlag(&n).Set(text), "such as 512MiB", text)
+	}
+}
+
+func TestAFlagTakesEachValueOfAnIntFlag(t *testing.T) {
+	for _, text := range []string{"0", "+7", "-7", "010", "0o17", "0b11", "0x1B", "1_000",
+		"2147483647"} {
+		var flags pflag.FlagSet
+		want, got := flags.Int("n", 0, ""), 0
+		require.NoError(t, flags.Set("n", text))
+		require.NoError(t, NewFlag(&got).Set(text))
+		require.Equal(t, *want, got, text)
 	}
 }
