@@ -64,7 +64,10 @@ type growth struct {
 	at   time.Time // when last has changed
 }
 
-func longer(pause time.Duration) time.Duration { return min(2*pause+time.Second, longestPause) }
+// longer doubles a pause and adds a second, so that it also grows from 0.
+func longer(pause time.Duration) time.Duration {
+	return clock.Backoff(pause+time.Second/2, longestPause, 1)
+}
 
 func (k *keeper) run(ctx context.Context) {
 	for pause := time.Duration(0); clock.Sleep(ctx, pause) == nil && k.awaitShipment(ctx) == nil; {

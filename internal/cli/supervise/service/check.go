@@ -46,7 +46,7 @@ func (check Check) repeat(ctx context.Context) <-chan error {
 			case results <- err:
 			case <-ctx.Done():
 			}
-			pause = min(2*pause, checkPause)
+			pause = clock.Backoff(pause, checkPause, 1)
 			if err == nil {
 				pause = checkPause
 			}
