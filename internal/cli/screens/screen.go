@@ -115,6 +115,8 @@ func keysOf(pressed tea.KeyPressMsg) []string {
 		return strings.Split(pressed.Text, "")
 	case name == "ctrl+h": // the Backspace of some terminals
 		return []string{"backspace"}
+	case name == "ctrl+j": // an Enter that was typed before the terminal became raw
+		return []string{"enter"}
 	default:
 		return []string{name}
 	}

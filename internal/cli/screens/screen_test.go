@@ -28,14 +28,25 @@ func (r *keyRecorder) ask() func(context.Context) func() {
 
 func TestEachKeyOfOneReadArrives(t *testing.T) {
 	var r keyRecorder
-	typed := strings.NewReader("\x1b[B\x1b[B\x1bOA键 \r\x7f\b\x1b[6~q")
+	typed := strings.NewReader("\x1b[B\x1b[B\x1bOA键 \r\n\x7f\b\x1b[6~q")
 	require.NoError(t, showScreen(t.Context(), &r, typed, io.Discard))
-	require.Equal(t, []string{"down", "down", "up", "键", " ", "enter", "backspace", "backspace",
-		"pgdown"}, r.keys)
+	require.Equal(t, []string{"down", "down", "up", "键", " ", "enter", "enter", "backspace",
+		"backspace", "pgdown"}, r.keys)
 }
 
 func TestAnInterruptedScreenEndsWithoutAnError(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	require.NoError(t, showScreen(ctx, &keyRecorder{}, strings.NewReader(""), io.Discard))
+}
+
+// textRecorder is a keyRecorder whose user types a text.
+type textRecorder struct{ keyRecorder }
+
+func (*textRecorder) typing() bool { return true }
+
+func TestAQInATextDoesNotEndTheScreen(t *testing.T) {
+	var r textRecorder
+	require.NoError(t, showScreen(t.Context(), &r, strings.NewReader("sql\x03"), io.Discard))
+	require.Equal(t, []string{"s", "q", "l"}, r.keys)
 }

@@ -322,6 +322,17 @@ func (m *topScreen) scroll(lines []string, most int) []string {
 	return lines
 }
 
+// commandsOf quotes the commands of a finding for the local shell.
+func commandsOf(f *inspectpb.Finding) (texts []string) {
+	if len(f.CommandWords) == 0 {
+		return f.Commands // a member of 0.9.0 sends only these
+	}
+	for _, c := range f.CommandWords {
+		texts = append(texts, words.Command{Words: c.Words, Output: c.Output}.String())
+	}
+	return texts
+}
+
 func (m *topScreen) findings() (out []string) {
 	for _, f := range m.last.cluster.GetFindings() {
 		sign := " - "
@@ -330,8 +341,7 @@ func (m *topScreen) findings() (out []string) {
 		}
 		out = append(out, wrap(sign, words.Shown(f.Where)+": "+words.Shown(f.What), m.width)...)
 		out = append(out, wrap("     ", words.Shown(f.Advice), m.width)...)
-		for _, c := range f.CommandWords {
-			text := words.Command{Words: c.Words, Output: c.Output}.String()
+		for _, text := range commandsOf(f) {
 			out = append(out, wrap("     $ ", words.Shown(text), m.width)...)
 		}
 	}
