@@ -4,10 +4,13 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -61,4 +64,52 @@ func TestBesideWhichReleasesAMemberRuns(t *testing.T) {
 
 func TestARefusedMemberCanShowTheWholeReason(t *testing.T) {
 	require.ErrorContains(t, precondition([]byte(errTooOld.Error())), errTooOld.Error())
+}
+
+func TestOnlyAMemberOfAnUnnamedReleaseCountsAsOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		head      http.Header
+		temporary bool
+		want      bool
+	}{
+		"0.9.0":        {http.Header{headerLevel: {"4"}}, false, true},
+		"no member":    {http.Header{headerLevel: {"4"}}, true, false},
+		"etcd":         {http.Header{headerVersion: {"3.7.5"}}, false, false},
+		"this release": {http.Header{headerLevel: {"4"}, headerRelease: {"0.10.0"}}, false, false},
+	} {
+		var tr Transport
+		p := &peer{temporary: c.temporary}
+		p.readCapabilities(c.head)
+		tr.peers.Store(&map[cluster.ID]*peer{2: p})
+		require.Equal(t, c.want, tr.BesideUnnamed(), name)
+	}
+}
+
+// A request for a vote could depose the leader of the old members.
+func TestARefusedMemberGetsNoMessageUntilItIsUpgraded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var messages atomic.Int32
+		other := memnet.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/raft" {
+				messages.Add(1)
+			}
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}))
+		at, err := url.Parse(other.URL)
+		require.NoError(t, err)
+		me := newMemoryMember(t, 1, nil).t
+		me.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{other.URL}}})
+		voteBeside := func(release string) error {
+			err := me.peer(2).checkStreamRelease(at,
+				http.Header{headerLevel: {"4"}, headerRelease: {release}})
+			me.peer(2).send(&raftpb.Message{Type: raftpb.MsgVote.Enum(), To: new(uint64(2))})
+			time.Sleep(time.Second)
+			return err
+		}
+
+		require.ErrorIs(t, voteBeside("0.8.0"), errTooOld)
+		require.Zero(t, messages.Load())
+		require.NoError(t, voteBeside(buildinfo.Previous))
+		require.Positive(t, messages.Load())
+	})
 }
