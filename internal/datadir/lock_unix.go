@@ -32,7 +32,7 @@ func lockDirectory(fs vfs.FS, dir vfs.File, path string) (io.Closer, error) {
 	file, err := fs.OpenReadWrite(path, vfs.Unspecified)
 	if err != nil {
 		if _, missing := os.Lstat(path); hasDirectory && vfs.IsNotExist(missing) {
-			return dir, nil
+			return lockedFile{dir}, nil
 		}
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func lockDirectory(fs vfs.FS, dir vfs.File, path string) (io.Closer, error) {
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return fileLock{fs: fs, path: path, file: file, dir: dir}, nil
+	return fileLock{fs: fs, path: path, file: lockedFile{file}, dir: lockedFile{dir}}, nil
 }
 
 func tryLock(fd, how int) error { return unix.Flock(fd, how|unix.LOCK_NB) }
@@ -67,6 +67,15 @@ func isOpenAs(file *unix.Stat_t, fd int) bool {
 	var open unix.Stat_t
 	err := unix.Fstat(fd, &open)
 	return err == nil && open.Dev == file.Dev && open.Ino == file.Ino
+}
+
+// lockedFile ends its lock itself. A child process has a copy of each descriptor until it has
+// started its program, and would keep the lock beyond Close.
+type lockedFile struct{ vfs.File }
+
+func (f lockedFile) Close() error {
+	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // otherwise the lock ends with the last copy
+	return f.File.Close()
 }
 
 // fileLock is a held layout.NamesLock.

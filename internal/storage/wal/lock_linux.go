@@ -11,19 +11,30 @@ import (
 
 const noDescriptor = ^uintptr(0)
 
-// lockFile locks a segment itself, as etcd does, so that neither of the two
-// opens a log that the other one writes. The lock goes with the file.
-func lockFile(f vfs.File) error {
-	fd := f.Fd()
-	if fd == noDescriptor {
-		return nil
+// lockFile locks a segment itself, as etcd does, so that neither of the two opens a log that the
+// other one writes. The caller closes the result, also after an error.
+func lockFile(f vfs.File) (vfs.File, error) {
+	if f.Fd() == noDescriptor {
+		return f, nil
 	}
-	err := unix.FcntlFlock(fd, unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK,
-		Whence: io.SeekStart})
+	err := setLock(f, unix.F_WRLCK)
 	if unsupported(err) {
-		return nil
+		return f, nil
 	}
-	return err
+	return lockedFile{f}, err
+}
+
+func setLock(f vfs.File, kind int16) error {
+	return unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: kind, Whence: io.SeekStart})
+}
+
+// lockedFile ends its lock itself. A child process has a copy of each descriptor until it has
+// started its program, and would keep the lock beyond Close.
+type lockedFile struct{ vfs.File }
+
+func (f lockedFile) Close() error {
+	_ = setLock(f.File, unix.F_UNLCK) // otherwise the lock ends with the last copy
+	return f.File.Close()
 }
 
 // unsupported reports whether the file system cannot do something optional.

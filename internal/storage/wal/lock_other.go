@@ -12,7 +12,7 @@ import (
 const noDescriptor = ^uintptr(0)
 
 // lockFile relies on the lock of the directory alone.
-func lockFile(vfs.File) error { return nil }
+func lockFile(f vfs.File) (vfs.File, error) { return f, nil }
 
 // unsupported reports whether the file system cannot do something optional.
 func unsupported(err error) bool {

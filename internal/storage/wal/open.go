@@ -249,7 +249,7 @@ func (l *Log) openTail(noted int64, synced syncedEnd) error {
 	if l.file, err = l.fs.OpenReadWrite(path, vfs.Unspecified); err != nil {
 		return fail(err)
 	}
-	if err := lockFile(l.file); err != nil {
+	if l.file, err = lockFile(l.file); err != nil {
 		return LockError(path, err)
 	}
 	if err := l.restoreSize(noted); err != nil {
