@@ -112,7 +112,7 @@ func TestADeadClientsLeaseEndsUnderRepeatedElections(t *testing.T) {
 		}},
 	} {
 		var lifetimes []time.Duration
-		for seed := range uint64(5) {
+		for seed := range uint64(15) {
 			s := suspicious(t, seed)
 			dead := s.grantLease(t, 1)
 			s.renewFor(t, dead, time.Duration(seed%3)*testedTTL)
@@ -141,7 +141,7 @@ func TestADeadClientsLeaseEndsUnderRepeatedElections(t *testing.T) {
 			require.GreaterOrEqual(t, s.rep.Elections-elections, 5, name)
 			require.Greater(t, dead.ended-died, testedTTL, name)
 			// A member that was away counts from a checkpoint, which is old and has whole seconds.
-			// One run in ten of "pauses" is a little above 3 s.
+			// One run in six of "pauses" is a little above 3 s.
 			require.Less(t, counted, testedTTL+4*time.Second, name)
 			lifetimes = append(lifetimes, counted)
 		}
