@@ -31,6 +31,7 @@ var foreignFlags = map[string]string{
 	"member.md":   "system no-create-home now checksum delete",
 	"restore.md":  "now no-block",
 	"secure.md":   "now no-block",
+	"service.md":  "providers.etcd",
 	"standby.md":  "no-block",
 
 	"tls.md":             "no-block",

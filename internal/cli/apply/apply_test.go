@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/limitcmd"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/cli/render"
 	"github.com/cairn-kv/cairn/internal/cli/undo"
@@ -27,6 +28,7 @@ import (
 func commands(s *etcdctl.Session) {
 	a := &command.App{Session: s}
 	s.Add("", Command(a), undo.Command(a), past.HistoryCommand(a), render.Command(a))
+	s.Add("", limitcmd.Command(a))
 }
 
 // printed returns the command after a text, for a run of the test, which adds these flags itself.

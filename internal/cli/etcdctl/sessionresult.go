@@ -5,10 +5,11 @@ import "google.golang.org/protobuf/proto"
 // Result is the output of an added command in the formats of etcdctl. It needs a field for each
 // format that the command has named in Configure.
 type Result struct {
-	Simple, Fields func(*Text)
-	JSON           any
-	Table          func() (header []string, rows [][]string)
-	Proto          proto.Message
+	Simple func(*Text)
+	Fields func(*Text)
+	JSON   any
+	Table  func() (header []string, rows [][]string)
+	Proto  proto.Message
 }
 
 // Text collects the lines of the formats "simple" and "fields".
