@@ -69,20 +69,6 @@ func exampleCode(t *testing.T, file, name string) string {
 	return ""
 }
 
-// The READMEs have no etcd to run their undo, so they show the tested preview of the guide.
-func TestTheReadmesShowTheUndoOfTheGuide(t *testing.T) {
-	blocks, _, err := manual.Split("guide/undo.md", "## Bring back keys from a snapshot")
-	require.NoError(t, err)
-	for _, readme := range []string{"../README.md", "../README.zh-CN.md"} {
-		require.Contains(t, textOf(t, readme), "$ "+blocks[1].Text+blocks[2].Text+"```")
-		for line := range strings.Lines(textOf(t, readme)) {
-			if strings.HasPrefix(line, "$ cairn kube") {
-				require.Contains(t, textOf(t, "guide/undo-kubernetes.md"), line[2:])
-			}
-		}
-	}
-}
-
 // The command of the README installs only cairn.
 func TestPagesRunNoToolsOfEtcd(t *testing.T) {
 	tool := regexp.MustCompile(`\b(etcdctl|etcdutl) `)

@@ -54,16 +54,17 @@ func TestCommandsOfTheFirstPages(t *testing.T) {
 	for _, page := range []string{"../README.md", "../README.zh-CN.md"} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			runPage(t, page, "", "")
+			runPage(t, page, "", "cairn get shop/web/greeting | grep hello\n")
 		})
 	}
 }
 
-// The quick start continues with the server and the keys that the README leaves behind.
+// The quick start continues with the server and the key of the README's first section.
 func TestCommandsOfTheQuickStart(t *testing.T) {
 	t.Parallel()
 	before := emptyServer
-	for _, b := range readBlocks(t, "../README.md") {
+	first, _ := splitBlocks(t, "../README.md", "## Install and run")
+	for _, b := range first {
 		if b.Language == "sh" && b.Comment == "" {
 			before += b.Text
 		}

@@ -49,15 +49,3 @@ func (v *view) addPaced(run *report.Report) {
 		}
 	}
 }
-
-// PacedFigure returns one figure of a paced load, or nil if the run lacks it.
-func (v view) PacedFigure(label string, m report.Metric) *line {
-	for _, p := range v.Paced {
-		for _, l := range p.Lines() {
-			if l.Label == label && l.Metric == m {
-				return &l
-			}
-		}
-	}
-	return nil
-}

@@ -26,12 +26,6 @@ func TestThePagesShowAPacedLoad(t *testing.T) {
 	require.Contains(t, pages[allRows],
 		row+" | resident memory | 200.0 MB | 400.0 MB | 0.50, **cairn loses** |\n")
 	require.Contains(t, pages[allRows], "\n- a registry of 200 instances\n", "a missing row")
-	for name, loss := range map[string]string{
-		"README.md": "(**cairn loses**)", "README.zh-CN.md": "（**cairn 落后**）"} {
-		require.Contains(t, pages[name], loss+" | 400.0 MB | 200.0 MB |\n")
-		require.Contains(t, pages[name], " | 10.0 ms | 20.0 ms |\n")
-		require.Regexp(t, `( \| 100 ms \| 300 ms \|\n.*){2}`, pages[name])
-	}
 }
 
 func TestThePagesNameTheRowsOfALaterRun(t *testing.T) {

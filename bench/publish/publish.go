@@ -138,23 +138,13 @@ type view struct {
 
 	CompactionReads []line
 
-	Puts       *report.Figure
-	Gets       *report.Figure
-	Killed     *report.Figure
-	Silent     *report.Figure
-	Defragment *report.Figure
-	IdleMemory *report.Figure
-	DataMemory *report.Figure
 	JoinWindow *report.Figure
 }
 
 // viewOf sorts the figures by their results, so that no run can hide a loss among the gains.
 func viewOf(run *report.Report) view {
 	first := func(r row) *report.Figure { return r.figure(run, r.metrics[0]) }
-	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), Gets: first(gets),
-		Killed: first(killed), Silent: first(silent), Defragment: first(defragment),
-		IdleMemory: idle.figure(run, report.Memory)}
-	v.DataMemory, v.JoinWindow = first(loaded), joining.figure(run, report.Window)
+	v := view{Report: run, ClearGain: clearGain, JoinWindow: joining.figure(run, report.Window)}
 	v.LaterRuns = laterRunsOf(run)
 	v.Rivals = []rivalTable{rivalTableOf(run, report.ZooKeeper), rivalTableOf(run, report.Consul)}
 	for _, m := range putParts.metrics {

@@ -52,23 +52,9 @@ func TestPagesOfACompleteRun(t *testing.T) {
 		t.Errorf("%d rows show a noisy client:\n%s", n, pages[allRows])
 	}
 	for _, name := range []string{"README.md", "README.zh-CN.md"} {
-		if n := strings.Count(pages[name], "| 123,456/s | 123,456/s |"); n != 2 {
-			t.Errorf("%s has %d rows of throughput:\n%s", name, n, pages[name])
+		if n := len(figuresOf(pages[name])); n != 5 {
+			t.Errorf("%s has %d figures:\n%s", name, n, pages[name])
 		}
-	}
-}
-
-func TestTheReadmeNamesOnlyClearLosses(t *testing.T) {
-	pages, err := render(root, &report.Report{Rows: []*report.Row{{Work: "busy: large overwrites",
-		Etcd:  []report.Sample{{report.Throughput: 1, report.Size: 1}},
-		Cairn: []report.Sample{{report.Throughput: 2, report.Size: 2}},
-	}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	const want = "etcd also has a smaller database under large overwrites. "
-	if !strings.Contains(pages["README.md"], want) {
-		t.Errorf("no %q in:\n%s", want, pages["README.md"])
 	}
 }
 

@@ -101,13 +101,6 @@ func TestMoveFromEtcdAndBack(t *testing.T) {
 		b.Text = anonymous(b.Text)
 		must(t, b.Check(anonymous(strings.ReplaceAll(string(out), " c/", " /var/lib/"))))
 	}
-	for _, name := range []string{"README.md", "README.zh-CN.md"} {
-		readme, err := os.ReadFile("../../" + name)
-		must(t, err)
-		if !strings.Contains(string(readme), fmt.Sprint("$ ", commands[1], shown[0].Text)) {
-			t.Errorf("%s does not show the check as from-etcd.md does", name)
-		}
-	}
 }
 
 // run runs a script in a new directory, and returns that. What it starts ends with the test.
