@@ -55,8 +55,6 @@ func TestWritesGoOnWithoutTheLeader(t *testing.T) {
 
 // docs:end
 
-// docs:begin restart
-
 func TestDataStaysAfterARestart(t *testing.T) {
 	server := cairntest.New(t)
 	c := server.Client()
@@ -69,5 +67,3 @@ func TestDataStaysAfterARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 }
-
-// docs:end

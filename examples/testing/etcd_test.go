@@ -13,8 +13,6 @@ import (
 
 // These are the examples of cairn_test.go and main_test.go, with etcd's client.
 
-// docs:begin connect
-
 func connect(t *testing.T, servers ...*cairntest.Server) *clientv3.Client {
 	var cfg clientv3.Config
 	for _, server := range servers {
@@ -27,8 +25,6 @@ func connect(t *testing.T, servers ...*cairntest.Server) *clientv3.Client {
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
-
-// docs:end
 
 func putGreeting(t *testing.T, c *clientv3.Client) {
 	if _, err := c.Put(t.Context(), "greeting", "hello"); err != nil {

@@ -37,8 +37,6 @@ func main() {
 	}
 }
 
-// docs:begin read
-
 // read gives up after 2 s, also while no server can be reached.
 func read(ctx context.Context, c *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -53,8 +51,6 @@ func read(ctx context.Context, c *client.Client) error {
 	fmt.Println("the price of tea is", price)
 	return nil
 }
-
-// docs:end
 
 // docs:begin save
 
@@ -151,8 +147,6 @@ func report(ctx context.Context, c *client.Client) error {
 	})
 }
 
-// docs:begin old
-
 func old(ctx context.Context, url string) error {
 	c, err := v2.New(v2.Config{Endpoints: []string{url}})
 	if err != nil {
@@ -169,5 +163,3 @@ func old(ctx context.Context, url string) error {
 	fmt.Println("/app/color is", color.Node.Value)
 	return nil
 }
-
-// docs:end
