@@ -13,8 +13,9 @@ const (
 	// A key is hot from its second read within hotTicks, until it has had none for so long.
 	hotTicks = 60 / TickSeconds
 
-	// A record of up to shortRecord bytes is always hot: its stub would take a third of that.
-	shortRecord = 256
+	// A record of up to shortRecord bytes is always hot. Its eviction would save little, and
+	// take a tenth of the time of its put.
+	shortRecord = 512
 	// mostOffered bounds the values that wait for the writer.
 	mostOffered = 64 << 20
 )
