@@ -145,6 +145,14 @@ func TestColdValuesAreRightAfterEachKindOfUpkeep(t *testing.T) {
 			upkeep()
 			c.check()
 		}
+
+		backup := s.savedSnapshot()
+		for _, m := range s.Members {
+			m.Wipe()
+			m.Restore(backup, false)
+		}
+		s.start(s.Members...)
+		c.check()
 		s.agree()
 	})
 }
