@@ -44,7 +44,7 @@ func (r aheadReader) offer(entries []*raftpb.Entry) {
 			continue
 		}
 		c, err := wire.ParseCommand(e.GetData())
-		if err != nil || !wire.ReadsValues(c.Kind, c.Body) {
+		if err != nil || !wire.SeemsToReadValues(c.Kind, c.Body) {
 			continue
 		}
 		select {

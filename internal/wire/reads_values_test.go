@@ -1,22 +1,12 @@
 package wire
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 )
-
-func decodedReadsValues(t *TxnRequest) bool {
-	compares := func(c Compare) bool { return c.Target == CompareValue }
-	return slices.ContainsFunc(t.Compare, compares) ||
-		slices.ContainsFunc(slices.Concat(t.Success, t.Failure), func(op Op) bool {
-			return (op.Put != nil && op.Put.IgnoreValue) ||
-				(op.Txn != nil && decodedReadsValues(op.Txn))
-		})
-}
 
 // FuzzReadsValues checks that no read is missed. An operation that is replaced may count.
 func FuzzReadsValues(f *testing.F) {
@@ -30,13 +20,16 @@ func FuzzReadsValues(f *testing.F) {
 	for _, txn := range []*pb.TxnRequest{plain, byValue, {Failure: put(true)}, {Success: nested}} {
 		body, err := proto.Marshal(txn)
 		require.NoError(f, err)
-		require.Equal(f, txn != plain, ReadsValues(KindTxn, body))
+		require.Equal(f, txn != plain, SeemsToReadValues(KindTxn, body))
+		decoded, _ := ParseTxn(body)
+		require.Equal(f, txn != plain, decoded.ReadsValues())
 		f.Add(body)
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		reads := ReadsValues(KindTxn, body)
-		if txn, ok := ParseTxn(body); ok && decodedReadsValues(txn) {
-			require.True(t, reads)
+		SeemsToReadValues(KindTxn, body)
+		if txn, ok := ParseTxn(body); ok && txn.ReadsValues() {
+			all := len(body)
+			require.True(t, txnReadsValues(body, &all))
 		}
 	})
 }

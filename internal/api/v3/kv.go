@@ -192,7 +192,7 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 	if limit := max(s.cfg.Memory.KeptValues(), int64(s.cfg.MaxRequestBytes)); kept > limit {
 		return nil, keepsTooMuch(limit)
 	}
-	if wire.ReadsValues(wire.KindTxn, body) {
+	if t.ReadsValues() {
 		s.readAhead(ctx, wire.KindTxn, body, comparedBytes(s.View().KV, t))
 	}
 	return s.write(ctx, wire.KindTxn, body, txnCost(t), fair.TxnCost(s.View().KV, t),
