@@ -51,7 +51,7 @@ func (n *Node) Trim() error {
 // advanceRecent finds the entries that are too old or too many to be recent.
 func (n *Node) advanceRecent() {
 	r, keep, limit := &n.recent, n.cfg.KeepEntries, int(n.cfg.Memory.AppliedEntries())
-	if len(n.conf.GetVoters())+len(n.conf.GetLearners()) == 1 {
+	if n.onlyMember() {
 		keep = 1
 	}
 	if n.applied >= keep+r.after+min(trimEvery, n.cfg.KeepEntries) {
@@ -65,6 +65,8 @@ func (n *Node) advanceRecent() {
 		r.parts = r.parts[1:]
 	}
 }
+
+func (n *Node) onlyMember() bool { return len(n.conf.GetVoters())+len(n.conf.GetLearners()) == 1 }
 
 // receivedByAll returns the last entry that no member waits for. A member that is away does not
 // count: the disk has its entries.
@@ -84,7 +86,8 @@ func (n *Node) receivedByAll() uint64 {
 // RecentBefore returns how many entries before an index the log on the disk must keep, because they
 // may be recent and are not in memory. The first of them gives the term for the next one.
 func (n *Node) RecentBefore(index uint64) uint64 {
-	if n.recent.after >= min(n.trimmed, index) {
+	// A start reads what the log keeps, so a member without others keeps nothing for them.
+	if n.onlyMember() || n.recent.after >= min(n.trimmed, index) {
 		return 0
 	}
 	return index - n.recent.after

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 )
 
@@ -83,6 +84,16 @@ func TestASmallDatabaseIsSentInsteadOfOlderEntries(t *testing.T) {
 	c.connect()
 	require.Len(t, c.lead.snapshots, 1)
 	require.Zero(t, c.lead.logReads)
+}
+
+func TestAMemberWithoutOthersKeepsNoEntriesOnTheDisk(t *testing.T) {
+	c := newSparing(t)
+	c.leave()
+	c.writeLarge(200)
+	n := c.lead.node
+	require.Positive(t, n.RecentBefore(n.applied))
+	n.conf = &raftpb.ConfState{Voters: []uint64{1}}
+	require.Zero(t, n.RecentBefore(n.applied))
 }
 
 func TestTheRecentEntriesOnTheDiskAreBounded(t *testing.T) {
