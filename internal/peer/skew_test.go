@@ -89,12 +89,13 @@ func TestOnlyAMemberOfAnUnnamedReleaseCountsAsOne(t *testing.T) {
 func TestARefusedMemberGetsNoMessageUntilItIsUpgraded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var messages atomic.Int32
-		other := memnet.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/raft" {
+		page := func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == pathRaft {
 				messages.Add(1)
 			}
 			w.WriteHeader(http.StatusServiceUnavailable)
-		}))
+		}
+		other := memnet.HTTPServer(t, http.HandlerFunc(page))
 		at, err := url.Parse(other.URL)
 		require.NoError(t, err)
 		me := newMemoryMember(t, 1, nil).t
