@@ -28,12 +28,12 @@ var foreignFlags = map[string]string{
 	"control-plane.md": "format patch-file patches config " +
 		"datastore-endpoint datastore-cafile datastore-certfile datastore-keyfile",
 	"recovery.md": "no-block",
-	"member.md":   "system no-create-home now checksum delete",
 	"restore.md":  "now no-block",
 	"secure.md":   "now no-block",
 	"service.md":  "providers.etcd",
 	"standby.md":  "no-block",
 
+	"production.md":      "system no-create-home now checksum delete",
 	"tls.md":             "no-block",
 	"change-members.md":  "now no-block",
 	"undo-kubernetes.md": "disable-controller-manager keep-history",

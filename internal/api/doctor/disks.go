@@ -85,7 +85,7 @@ func (j *judge) sync(r *survey.Report) {
 			Advice: "take other load off this disk. Or stop the member, move its log (member/wal) " +
 				"to a faster disk, and start it with that directory as --wal-dir. With the " +
 				"package, that is wal-dir in cairn.yaml; the user cairn must own the directory, " +
-				"and the unit needs it in ReadWritePaths (docs/guide/member.md)",
+				"and the unit needs it in ReadWritePaths (docs/guide/production.md)",
 			Values: sync,
 		})
 	case r.Slow():
