@@ -1,5 +1,3 @@
-// Command disks measures cairn beside etcd on models of slow disks. It needs root, and fails if
-// cairn misses a target. See ../README.md.
 package main
 
 import (

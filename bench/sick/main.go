@@ -1,5 +1,12 @@
 // Command sick measures what etcd's Go client sees while one of three members cannot serve, for
 // cairn and for etcd at the same time. It fails if cairn misses a target. See ../README.md.
+//
+// Each fault runs on loopback and tmpfs, in namespaces of its own. The client calls for 1 s before
+// the fault, 15 s during it, and 4 s after it. A lease is lost when its client gives it up. The
+// watch has no options unless the row says so. In the row with 300 clients, each has a watch and a
+// lease, and they are idle for five minutes before the fault, so that no member remembers their
+// password. In the row with a hung database, 100 puts of 1 MiB fill its buffers. The command also
+// fails after a stale read, or a lost or repeated put or event.
 package main
 
 import (
