@@ -25,7 +25,8 @@ func lockFile(f vfs.File) (vfs.File, error) {
 }
 
 func setLock(f vfs.File, kind int16) error {
-	return unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: kind, Whence: io.SeekStart})
+	whole := unix.Flock_t{Type: kind, Whence: io.SeekStart}
+	return unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &whole)
 }
 
 // lockedFile ends its lock itself. A child process has a copy of each descriptor until it has
