@@ -61,3 +61,13 @@ test("a large map and many aliases do not take time with the square of their siz
   const atOnce = await work(20_000);
   assert.ok(atOnce < 5 * inParts, `${atOnce} µs at once, ${inParts} µs in parts`);
 });
+
+test("the page can draw while a large YAML is checked", async () => {
+  await check("a: 1", "yaml"); // loads the parser
+  let turns = 0;
+  const timer = setInterval(() => turns++);
+  const lines = Array.from({ length: 20_000 }, (_, i) => `key${i}: value\n`).join("");
+  const problem = await check(`${lines}key7: again\n`, "yaml").finally(() => clearInterval(timer));
+  assert.equal(problem.line, 20_001);
+  assert.ok(turns > 1);
+});

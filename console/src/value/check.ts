@@ -48,11 +48,31 @@ const json: Checker = async (text) => {
 /** YAML allows neither these control characters, nor the two that are no characters. */
 const notInYAML = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ufffe\uffff]/;
 
-const yaml: Checker = async (marked) => {
-  const { parseAllDocuments, visit, isAlias, isMap, isScalar } = await import("yaml");
-  const text = withoutMark(marked);
+const tokensAtOnce = 20_000;
+
+/** documentsOf lets the page draw in between. Its security policy allows no worker. */
+async function documentsOf(text: string) {
+  const { Composer, Lexer, Parser } = await import("yaml");
+  const parser = new Parser();
+  const parts = [];
+  let tokens = 0;
+  const pause = () => tokens >= tokensAtOnce && new Promise((go) => setTimeout(go));
+  for (const token of new Lexer().lex(text)) {
+    parts.push(...parser.next(token));
+    if (++tokens % tokensAtOnce === 0) await pause();
+  }
+  parts.push(...parser.end());
+  await pause();
   // The library's own checks of keys and aliases take time with the square of their number.
-  const documents = parseAllDocuments(text, { prettyErrors: false, uniqueKeys: false, intAsBigInt: true });
+  const documents = [...new Composer({ uniqueKeys: false, intAsBigInt: true }).compose(parts)];
+  await pause();
+  return documents;
+}
+
+const yaml: Checker = async (marked) => {
+  const { visit, isAlias, isMap, isScalar } = await import("yaml");
+  const text = withoutMark(marked);
+  const documents = await documentsOf(text);
   let first = { at: text.search(notInYAML), message: "A control character" };
   const found = (at: number, message: string) => {
     if (first.at < 0 || at < first.at) first = { at, message };
