@@ -3,7 +3,7 @@ import { FileText, Folder, FolderOpen } from "lucide-preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { num } from "../api.ts";
 import { type Bytes, show } from "../bytes.ts";
-import { editing, mayWriteBelow, settings } from "../cluster.ts";
+import { editing, mayWriteBelow, report, settings } from "../cluster.ts";
 import { useFollow } from "../follow.ts";
 import { count, size } from "../format.ts";
 import { Filter } from "../parts/form.tsx";
@@ -22,11 +22,12 @@ export function Keys() {
   const { p: prefix = "", k: key, view = "tree", sep = "/", v } = route.value.params;
   const [making, setMaking] = useState(false);
   if (v === "2") return <V2Keys path={prefix} />;
+  const mayUseV2 = settings.v2 && report.value?.root; // the v2 API takes no token of another user
   return (
     <div class={key === undefined ? "split" : "split chosen"}>
       <section class="left">
         <header class="bar">
-          {settings.v2 && <Versions now="3" />}
+          {mayUseV2 && <Versions now="3" />}
           <Prefix value={prefix} />
           {view === "tree" && <Separator value={sep} />}
           <Choice

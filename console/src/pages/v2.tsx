@@ -23,6 +23,8 @@ export function V2Keys({ path: bytes }: { path: Bytes }) {
   const found = useLoad(async (signal) => (await v2<{ node: Node }>(nodeURL(path), {}, signal)).node, [path], 5000);
   const [form, setForm] = useState<Node | undefined>();
   const NodeForm = form?.modifiedIndex ? EditNode : NewNode;
+  // A directory that does not exist comes with its first key. A key has no keys below it.
+  const takesKeys = found.data ? found.data.dir || !found.data.key : found.error?.notFound;
   const to = (key: string) => address("keys", { v: "2", p: fromText(key) });
   const parent = path.slice(0, path.lastIndexOf("/")) || "/";
   const remove = async (n: Node) => {
@@ -48,7 +50,7 @@ export function V2Keys({ path: bytes }: { path: Bytes }) {
             ))}
         </nav>
         <span class="grow" />
-        {editing.value && found.data?.dir !== false && (
+        {editing.value && takesKeys && (
           <button type="button" data-key="n" onClick={() => setForm({ key: path === "/" ? "/" : `${path}/` })}>
             {t.newKey}
           </button>

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { after, afterEach, test } from "node:test";
-import { base64, browser, call, members, noErrors, open, picture, put, until } from "./browser.mjs";
+import { base64, browser, call, editing, members, noErrors, open, picture, put, until } from "./browser.mjs";
 
 const auth = (path, body) => call(`v3/auth/${path}`, body);
 
@@ -55,6 +55,17 @@ test("a user sees what the user may read, and nothing else", async () => {
   await page.getByRole("button", { name: "Sign out ann" }).click();
   await page.getByRole("button", { name: "Sign in" }).waitFor();
   assert.equal(await page.evaluate(() => sessionStorage.getItem("cairn-token")), null);
+});
+
+test("a user is not offered the v2 API, which takes only the token of root", async () => {
+  const page = await open("keys", { signedIn: false });
+  await signIn(page, "ann", "pebble");
+  await page.getByRole("treeitem").getByText("app/").waitFor();
+  assert.equal(await page.locator("option", { hasText: "v2" }).count(), 0);
+  await editing(page);
+  await page.evaluate(() => (location.hash = "#/keys?v=2"));
+  await page.getByText("You may not see or do this.").waitFor();
+  assert.equal(await page.getByRole("button", { name: "New key" }).count(), 0);
 });
 
 test("root asks who may do what, and gives a role", async () => {
