@@ -50,8 +50,9 @@ export function AddMember({ r, old }: { r: ClusterReport; old?: Member }) {
     document.getElementById("main")?.scrollTo(0, 0); // the steps are at the top
     refreshCluster();
   });
+  const title = old ? t.replaceQ(nameOf(old)) : t.addMember;
   return (
-    <FormDialog of={form} title={old ? t.replaceQ(nameOf(old)) : t.addMember} verb={t.addMember} onClose={close}>
+    <FormDialog of={form} title={title} verb={t.addMember} stoppable onClose={close}>
       <p class="text">
         {t.addMemberText} {old && !old.error && t.replaceText}
       </p>

@@ -65,7 +65,7 @@ function Report({ r }: { r: ClusterReport }) {
       )}
       <Figures r={r} members={members} hour={hour ?? noHour} />
       <Backups r={r} members={members} />
-      {adding.value && mayChange(r) && <AddMember r={r} old={adding.value.old} />}
+      {adding.value && r.root && <AddMember r={r} old={adding.value.old} />}
       <section>
         <header class="titled">
           <h2>{t.members}</h2>

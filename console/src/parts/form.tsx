@@ -124,23 +124,43 @@ interface FormDialogProps<V extends Texts> extends SubmitProps<V> {
   title: string;
   verb: string;
   onClose: () => void;
+  /** Its Send ends early when the form is closed. Other forms stay until they have the answer. */
+  stoppable?: boolean;
   children?: ComponentChildren;
 }
 
 /** FormDialog is a form that changes the cluster. Its Send closes it. */
-export function FormDialog<V extends Texts>({ title, verb, onClose, children, ...submit }: FormDialogProps<V>) {
-  useUnsaved(submit.of.changed);
+export function FormDialog<V extends Texts>(props: FormDialogProps<V>) {
+  const { title, verb, onClose, stoppable, children, ...submit } = props;
+  const { of } = submit;
+  useUnsaved(of.changed);
+  // The question stands in the form, so that a further Esc cannot answer it. More typing takes it away.
+  const [askedAbout, setAskedAbout] = useState<V>();
+  const isAsking = askedAbout === of.values;
+  const isHeld = of.busy && !stoppable;
+  const leave = () => {
+    if (isHeld) return;
+    if (of.changed) setAskedAbout(of.values);
+    else onClose();
+  };
   const footer = (
-    <footer>
-      <button type="button" onClick={onClose}>
-        {t.cancel}
-      </button>
-      <Submit {...submit}>{verb}</Submit>
-    </footer>
+    <>
+      {isAsking && (
+        <p class="warning" role="alert">
+          {t.dropTypedQ}
+        </p>
+      )}
+      <footer ref={isAsking ? scrollTo : undefined}>
+        <button type="button" class={isAsking ? "bad" : ""} disabled={isHeld} onClick={isAsking ? onClose : leave}>
+          {isAsking ? t.dropTyped : t.cancel}
+        </button>
+        <Submit {...submit}>{verb}</Submit>
+      </footer>
+    </>
   );
   return (
-    <Dialog title={title} changes onClose={onClose}>
-      <Form of={submit.of} footer={footer}>
+    <Dialog title={title} changes onClose={leave}>
+      <Form of={of} footer={footer}>
         {children}
       </Form>
     </Dialog>

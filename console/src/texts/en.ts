@@ -101,6 +101,8 @@ export const en = {
 
   // verbs
   cancel: "Cancel",
+  dropTypedQ: "What you have typed is not saved. Close without it?",
+  dropTyped: "Drop it",
   close: "Close",
   copy: "Copy",
   download: "Download",
@@ -370,6 +372,7 @@ export const en = {
   unknownKeys: (n: string) => `Unknown: ${counted(n, "key")}. No answer came, so the change may have been made.`,
   notTried: (n: string) => `Not tried: ${counted(n, "key")}.`,
   stopping: "Stopping after this step…",
+  lastJob: "The last operation before the session ended",
   youStopped: "You have stopped it.",
   notRepeatable:
     "What is done stays done. Some new names begin with the old prefix. A second run would take them, too.",

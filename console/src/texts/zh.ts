@@ -100,6 +100,8 @@ export const zh: Texts = {
 
   // 动作
   cancel: "取消",
+  dropTypedQ: "输入的内容尚未保存。要放弃并关闭吗？",
+  dropTyped: "放弃",
   close: "关闭",
   copy: "复制",
   download: "下载",
@@ -363,6 +365,7 @@ export const zh: Texts = {
   unknownKeys: (count) => `结果未知：${count} 个键。没有收到响应，修改可能已经生效。`,
   notTried: (count) => `尚未尝试：${count} 个键。`,
   stopping: "这一步结束后停止…",
+  lastJob: "会话结束前的最后一个操作",
   youStopped: "你已停止操作。",
   notRepeatable: "已完成的部分不会回退。有些新键名以原前缀开头，再执行一次会把它们也算进去。",
   doTheRest: "已完成的部分不会回退。再执行一次即可完成其余部分。",

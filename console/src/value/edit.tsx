@@ -101,6 +101,8 @@ export function Edit({ of, chosen, onClose, onSaved }: EditProps) {
     onSaved();
     onClose();
   };
+  // The late answer of a save would close the next editor, and drop its draft.
+  const leave = () => form.busy || onClose();
   const goOnFrom = (theirs: Key) => {
     setSeen(theirs);
     setFaster(undefined);
@@ -112,7 +114,7 @@ export function Edit({ of, chosen, onClose, onSaved }: EditProps) {
           {t.dropDraft}
         </button>
       )}
-      <button type="button" onClick={onClose}>
+      <button type="button" disabled={form.busy} onClick={leave}>
         {t.close}
       </button>
       <Submit of={form} disabled={!!faster}>
@@ -121,7 +123,7 @@ export function Edit({ of, chosen, onClose, onSaved }: EditProps) {
     </footer>
   );
   return (
-    <Dialog title={t.editKey(show(of.key))} wide changes onClose={onClose}>
+    <Dialog title={t.editKey(show(of.key))} wide changes onClose={leave}>
       <div class="columns quiet">
         <span>{seen.modified > 0 ? t.oldValue(count(seen.modified)) : t.noOldValue}</span>
         <span>{t.yours}</span>

@@ -1,7 +1,7 @@
 // What is saved is what was typed, and nothing else changes.
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
-import { base64, browser, call, confirm, editing, get, leader, members, noErrors, open, pids, polls, put, until } from "./browser.mjs";
+import { base64, browser, call, confirm, editing, get, leader, members, noErrors, open, picture, pids, polls, put, until } from "./browser.mjs";
 import { auth, choose, limitOf, press, v2 } from "./formrows.mjs";
 
 afterEach(noErrors);
@@ -11,6 +11,7 @@ const editor = (page) => page.getByRole("dialog").getByRole("textbox", { name: "
 const stored = async (key) => (await get(key))?.value.toString();
 const visit = (page, hash) => page.evaluate((hash) => (location.hash = `#/${hash}`), hash);
 const isClosed = (page) => page.locator("dialog").first().waitFor({ state: "detached" });
+const asksAtReload = (page) => page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true })));
 
 async function atWork(hash, options) {
   const page = await open(hash, options);
@@ -93,6 +94,7 @@ test("each way to write a value asks about broken JSON, also without an ending",
     await page.locator("dialog [type=submit]").dblclick(); // the second click must not answer the question
     await isAsked();
     await page.getByRole("dialog").getByRole("button", { name: "Close" }).first().click();
+    if (!hash.includes("k=")) await press(page, "Drop it"); // the editor of a key keeps a draft
   }
   const [chooser] = await Promise.all([page.waitForEvent("filechooser"), choose(page, "More actions", "Replace by a file")]);
   await chooser.setFiles({ name: "value", mimeType: "text/plain", buffer: Buffer.from(broken) });
@@ -116,15 +118,66 @@ test("the editor keeps its text through a change of format, a deletion, Esc and 
 
   await page.keyboard.press("Escape");
   await isClosed(page);
-  const asks = () => page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true })));
-  assert.ok(await asks());
+  assert.ok(await asksAtReload(page));
   await press(page, "Edit the draft");
   await save(page);
   await press(page, "Go on with a new key");
   await save(page);
   await isClosed(page);
   assert.equal(await stored("typed/kept"), "mine");
-  assert.ok(!(await asks()));
+  assert.ok(!(await asksAtReload(page)));
+});
+
+test("Esc and Cancel ask before they drop what was typed", async () => {
+  const page = await atWork("keys", { viewport: { width: 375, height: 667 } });
+  const [name, question] = [page.getByLabel("Key", { exact: true }), page.getByText("What you have typed is not saved.")];
+  await press(page, "New key");
+  await page.keyboard.press("Escape");
+  await isClosed(page);
+
+  await press(page, "New key");
+  await name.fill("typed/long");
+  for (let i = 0; i < 3; i++) await page.keyboard.press("Escape");
+  await question.waitFor();
+  await picture(page, "form-drop");
+  assert.ok(await asksAtReload(page));
+  await name.pressSequentially("-");
+  await question.waitFor({ state: "detached" });
+  await page.getByRole("button", { name: "Cancel" }).dblclick();
+  await question.waitFor();
+  assert.match(await name.inputValue(), /typed\/long/);
+  await press(page, "Drop it");
+  await isClosed(page);
+});
+
+test("a form stays until it has its answer, which would close the next one", async () => {
+  const page = await edit("typed/slow", "one", "two");
+  const isHeld = async () => {
+    let reached;
+    const request = new Promise((resolve) => (reached = resolve));
+    await page.route("**/v3/kv/txn", (route) => reached(route), { times: 1 });
+    await save(page);
+    const route = await request;
+    await page.getByRole("dialog").getByRole("button", { name: "Close" }).first().click();
+    assert.equal(await page.locator("dialog [aria-busy=true] footer button:enabled").count(), 0);
+    await route.fulfill({ status: 400, json: { code: 3, message: "refused by the test" } });
+    await page.getByRole("dialog").getByText("refused by the test").waitFor();
+    await save(page);
+    await isClosed(page);
+  };
+  await isHeld();
+  await press(page, "New key");
+  await page.getByLabel("Key", { exact: true }).fill("typed/slow too");
+  await isHeld();
+});
+
+test("a form keeps its text when editing ends by itself", async () => {
+  const page = await atWork("overview", { clock: true });
+  await page.getByRole("button", { name: "Add a member" }).press("Enter");
+  await page.getByRole("dialog").getByLabel("Name").fill("m9");
+  await page.clock.fastForward("16:00");
+  await page.getByText("Editing: off").waitFor();
+  assert.equal(await page.getByRole("dialog").getByLabel("Name").inputValue(), "m9");
 });
 
 test("on a phone, the editor shows its button, and the reason why it has not saved", async () => {
@@ -167,6 +220,8 @@ test("v2: a value that somebody has written meanwhile is shown before it is repl
   t.after(() => v2("DELETE", "shared"));
   await v2("PUT", "shared?value=one");
   const page = await atWork("keys?v=2&p=/shared");
+  await page.locator(".value").waitFor();
+  assert.equal(await page.getByRole("button", { name: "New key" }).count(), 0, "a key has no keys below it");
   await press(page, "Edit");
   await paste(page, "mine");
   await v2("PUT", "shared?value=theirs");
