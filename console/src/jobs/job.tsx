@@ -1,7 +1,7 @@
 // The one way to run a long operation: it shows its progress, can be stopped, and ends with its counts.
 import { signal } from "@preact/signals";
-import { useEffect, useState } from "preact/hooks";
-import { refreshCluster } from "../cluster.ts";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { refreshCluster, report } from "../cluster.ts";
 import { count } from "../format.ts";
 import { Dialog, dropNote, tell } from "../parts/dialog.tsx";
 import { useUnsaved } from "../parts/form.tsx";
@@ -11,14 +11,19 @@ import { Tally } from "./tally.ts";
 
 export type Kind = keyof typeof t.jobDone;
 
-const running = signal<{ title: string; tally: Tally } | undefined>(undefined);
+const running = signal<{ title: string; kind: Kind | "export"; tally: Tally } | undefined>(undefined);
 const ended = signal<{ title: string; kind: Kind; tally: Tally; action?: Action } | undefined>(undefined);
 
 /** runJob gives work a tally to fill. An error of work ends the operation, and is noted in the tally. */
-export async function runJob(title: string, total: number, work: (tally: Tally) => Promise<void>): Promise<Tally> {
+export async function runJob(
+  title: string,
+  kind: Kind | "export",
+  total: number,
+  work: (tally: Tally) => Promise<void>,
+): Promise<Tally> {
   const tally = new Tally(total);
   dropNote(); // the success of an earlier operation would pass for that of this one
-  running.value = { title, tally };
+  running.value = { title, kind, tally };
   try {
     await work(tally);
   } catch (e) {
@@ -58,8 +63,29 @@ export function Counts({ kind, of }: { kind: Kind; of: Tally }) {
   );
 }
 
+const storageName = "cairn-last-job";
+
+/** The end of a session takes the frame away, and loads the page again. The counts go along, without any name. */
+function keepCounts(): void {
+  const job = running.peek() ?? ended.peek();
+  if (!job || job.kind === "export") return;
+  // Until then, the operation can get more answers.
+  addEventListener("pagehide", () => sessionStorage.setItem(storageName, `${job.kind} ${job.tally.numbers}`));
+}
+
+function showKeptCounts(): void {
+  const [kind, numbers] = sessionStorage.getItem(storageName)?.split(" ") ?? [];
+  sessionStorage.removeItem(storageName);
+  if (numbers) ended.value = { title: t.lastJob, kind: kind as Kind, tally: Tally.of(numbers) };
+}
+
 /** Jobs stands in the frame: "back" in the browser does not hide an operation. */
 export function Jobs() {
+  useLayoutEffect(() => keepCounts, []);
+  const isAdmitted = report.value !== undefined;
+  useEffect(() => {
+    if (isAdmitted) showKeptCounts();
+  }, [isAdmitted]);
   if (running.value) return <Progress {...running.value} />;
   if (!ended.value) return null;
   const { title, kind, tally, action } = ended.value;

@@ -72,7 +72,7 @@ export async function writeAll(writes: Write[], tally: Tally, hold = (_: Write, 
     if (part.length === 0 || tally.stopped) return;
     let answer: TxnAnswer;
     try {
-      answer = await call<TxnAnswer>("v3/kv/txn", transaction(part));
+      answer = await tally.during(part.length, call<TxnAnswer>("v3/kv/txn", transaction(part)));
     } catch (e) {
       return failed(part, e);
     }

@@ -41,7 +41,7 @@ export function subtreeActions(prefix: Bytes, keys: number): Action[] {
 /** A part of the keys would pass for all of them, so a stopped export gives no file. */
 async function exportKeys(prefix: Bytes, keys: number): Promise<void> {
   const pages: KeyValue[][] = [];
-  const { stopped, error } = await runJob(titleOf(t.exportKeys, prefix), keys, async (tally) => {
+  const { stopped, error } = await runJob(titleOf(t.exportKeys, prefix), "export", keys, async (tally) => {
     for await (const kvs of valuesOf(prefix)) {
       pages.push(kvs);
       tally.done = Math.min(keys, tally.done + kvs.length);
@@ -66,7 +66,7 @@ async function importFile(file: File): Promise<void> {
   if (!(await mayImport(found))) return;
   const { pairs, leased } = found;
   const title = t.jobTitle(t.importKeys, file.name);
-  const tally = await runJob(title, pairs.length + leased, (tally) => {
+  const tally = await runJob(title, "import", pairs.length + leased, (tally) => {
     tally.leave("had-lease", leased);
     return importAll(pairs, tally);
   });
@@ -80,7 +80,7 @@ export function SubtreeJob() {
 }
 
 async function run(title: string, what: Change, keys: number): Promise<void> {
-  const tally = await runJob(title, keys, (tally) => changeAll(what, tally));
+  const tally = await runJob(title, what.kind, keys, (tally) => changeAll(what, tally));
   // The form stays, with what was typed.
   if (tally.error && tally.done + tally.unknown === 0) throw new Error(`${t.nothingChanged} ${tally.error}`);
   asked.value = undefined;

@@ -56,7 +56,7 @@ export class Undoing {
   private async send(part: Step[], tally: Tally): Promise<Outcome | undefined> {
     for (const end = Date.now() + electionWithin; !tally.stopped; ) {
       try {
-        return await apply(this.prefix, this.target, this.seen, part);
+        return await tally.during(part.length, apply(this.prefix, this.target, this.seen, part));
       } catch (e) {
         if (!wroteNothing(e)) tally.unknown += part.length;
         if (!wroteNothing(e) || !(e as CallError).unreachable || Date.now() > end) throw e;

@@ -108,7 +108,7 @@ function Steps({ prefix, target, before, applied, preview }: Props & { preview: 
     if (!(await ask(title, text, t.apply, named || ticked.some((s) => s.action === "delete")))) return;
     const undoing = new Undoing(prefix, target, preview.revision);
     const view = location.hash;
-    const tally = await runJob(title, ticked.length, (tally) => undoing.run(ticked, tally));
+    const tally = await runJob(title, "undo", ticked.length, (tally) => undoing.run(ticked, tally));
     if (location.hash !== view) return showCounts(title, "undo", tally); // the user has gone back
     const unfinished = tally.notTried + tally.unknown > 0;
     applied({ tally, remarks: undoing.remarks, ticked: new Set(unfinished ? ticked.map((s) => s.key) : []) });

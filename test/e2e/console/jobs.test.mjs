@@ -81,14 +81,16 @@ const operations = {
 
 const writes = /\/(kv\/txn|undo\/apply)$/;
 
-/** atThirdWrite lets two requests pass, and returns the third one before the member has it. */
-async function atThirdWrite(page, start) {
+/** atThirdRequest lets two requests pass, and returns the third one before the member has it. */
+async function atThirdRequest(page, url, start) {
   let [n, reached] = [0, undefined];
   const third = new Promise((resolve) => (reached = resolve));
-  await page.route(writes, (route) => (++n === 3 ? reached(route) : route.continue()));
+  await page.route(url, (route) => (++n === 3 ? reached(route) : route.continue()));
   await start();
   return third;
 }
+
+const atThirdWrite = (page, start) => atThirdRequest(page, writes, start);
 
 async function countsOf(page) {
   await page.locator(".counts").waitFor();
@@ -138,6 +140,43 @@ for (const [name, { verb, total, why, prepare, written }] of Object.entries(oper
     }
   });
 }
+
+test("the counts outlast the end of the token, and name nothing", async (t) => {
+  const [name, dir] = ["jobs-user", "jobs-token"];
+  await call("v3/auth/user/add", { name, password: "flint" });
+  t.after(() => call("v3/auth/user/delete", { name }));
+  await call("v3/auth/user/grant", { user: name, role: "root" });
+  const page = await open("keys?p=jobs-", { signedIn: false });
+  const signIn = async (password) => {
+    await page.getByLabel("User").fill(name);
+    await page.getByLabel("Password").fill(password);
+    await press(page, "Sign in");
+  };
+  await signIn("flint");
+  await editing(page);
+  await operations.delete.prepare(page, dir);
+  const third = await atThirdWrite(page, () => confirm(page, "Delete all"));
+  await third.fetch(); // its answer never comes
+  await call("v3/auth/user/changepw", { name, password: "other" });
+  await page.getByLabel("Password").waitFor();
+  assert.doesNotMatch(await page.evaluate(() => JSON.stringify({ ...sessionStorage })), /jobs-/);
+  await signIn("other");
+  const counts = await countsOf(page);
+  await picture(page, "job-token");
+  assert.equal(await operations.delete.written(dir), counts.done + counts.unknown, JSON.stringify(counts));
+  assert.deepEqual([counts.done > 0, counts.unknown > 0, counts.left, sum(counts)], [true, true, 1, 300]);
+});
+
+test("a stopped export gives no file, which would pass for all keys", async () => {
+  await filled("jobs-export", 1200);
+  const page = await open("keys?p=jobs-");
+  let files = 0;
+  page.on("download", () => files++);
+  const third = await atThirdRequest(page, /kv\/range$/, () => menu(page, "jobs-export", "Export"));
+  await interruptions.stop(page, third);
+  await page.locator(".note.bad").waitFor();
+  assert.equal(files, 0);
+});
 
 test("an undo during changes of the leader tells the truth, and Apply does the rest", async () => {
   const [dir, total] = ["jobs-election", 1600];
