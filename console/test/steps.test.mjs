@@ -5,7 +5,7 @@ import { load } from "./load.mjs";
 document.querySelector = () => ({ content: "{}" }); // the settings in the page
 const { steps, writeAll } = await load("jobs/steps.ts");
 const { Tally } = await load("jobs/tally.ts");
-const { partsOf } = await load("undo/apply.ts");
+const { partsOf, Undoing } = await load("undo/apply.ts");
 
 const write = (key, size = 1) => ({
   guards: [{ key, revision: 0, otherwise: "exists" }],
@@ -58,4 +58,13 @@ test("an undo sends all objects of Kubernetes at once, and other keys in the ord
   const objects = Array.from({ length: 600 }, () => ({ object: {} }));
   const parts = partsOf([...plain, ...objects]);
   assert.deepEqual(parts, [objects, plain.slice(1).reverse(), [plain[0]]]);
+});
+
+test("an undo counts the writes of which the member is unsure as unknown", async (t) => {
+  const outcome = { written: 100, unsure: 128, left: { "changed-later": 2 }, error: "leader changed" };
+  t.mock.method(globalThis, "fetch", async () => Response.json(outcome));
+  const ticked = Array.from({ length: 600 }, (_, i) => ({ key: btoa(`k${i}`) }));
+  const tally = new Tally(600);
+  await assert.rejects(new Undoing("k", { at: 1 }, 2).run(ticked, tally), /leader changed/);
+  assert.deepEqual([tally.done, tally.unknown, tally.notTried], [100, 128, 370]);
 });

@@ -20,6 +20,19 @@ test("a folder that is scrolled to its end follows a deletion", async () => {
   await page.getByText("No key begins with long/").waitFor();
 });
 
+test("a list asks again if it could not follow a change", async () => {
+  await put("patchy/a", "x");
+  const page = await open("keys?p=patchy/");
+  await page.getByTitle("patchy/a").waitFor();
+  await page.route("**/inspect/tree", (route) => route.abort());
+  const { header } = await put("patchy/b", "x");
+  const hasChange = async (r) => r.url().endsWith("inspect/cluster") && Number((await r.json()).revision) >= Number(header.revision);
+  await page.waitForResponse(hasChange);
+  await page.waitForEvent("requestfailed");
+  await page.unroute("**/inspect/tree");
+  await page.getByTitle("patchy/b").waitFor();
+});
+
 test("a history gets new versions, and goes back to the first one", async () => {
   await Promise.all(Array.from({ length: 125 }, () => put("diary", "old")));
   const page = await open("keys?k=diary&tab=history");

@@ -14,6 +14,7 @@ async function remove(dir) {
 
 /** paste runs a line of the console in a shell, with --yes. */
 function paste(line) {
+  assert.ok(line.includes(`--endpoints ${members[0]} `), `${line} would change the cluster at localhost`);
   const env = {
     CAIRN: process.env.SERVER.split(" ")[0],
     ETCDCTL_CACERT: `${process.env.FILES}/ca.pem`,
