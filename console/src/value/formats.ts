@@ -4,6 +4,11 @@ import { type Bytes, toText } from "../bytes.ts";
 export type Format = "kubernetes" | "json" | "yaml" | "toml" | "xml" | "ini" | "text" | "hex";
 export const formats: Format[] = ["json", "yaml", "toml", "xml", "ini", "text", "hex"];
 
+// INI has no standard, so any check would refuse files that some program reads.
+const checked = ["json", "yaml", "toml", "xml"] as const;
+export type CheckedFormat = (typeof checked)[number];
+export const isChecked = (format: Format): boolean => checked.some((f) => f === format);
+
 /** isKubernetes knows protobuf, CBOR, compressed and encrypted values by their first bytes. The member decodes them. */
 export const isKubernetes = (value: Bytes): boolean =>
   ["k8s\0", "\0k8s", "k8s:enc:"].some((magic) => value.startsWith(magic)) ||

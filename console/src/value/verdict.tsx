@@ -3,8 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { reveal } from "../bytes.ts";
 import { ask } from "../parts/dialog.tsx";
 import { t } from "../texts/texts.ts";
-import { check, isChecked } from "./check.ts";
-import type { Format } from "./formats.ts";
+import { type Format, isChecked } from "./formats.ts";
 
 /** A parser keeps the page busy, so a larger text is checked only when it is saved. */
 const checkedWhileTyping = 128 << 10; // characters
@@ -19,8 +18,10 @@ const validName = (format: Format) => (format === "toml" ? "TOML 1.1" : t.format
 
 async function complaintAbout(text: string | undefined, format: Format): Promise<Complaint | undefined> {
   const name = t.formats[format];
-  if (text === undefined) return isChecked(format) ? { title: t.notChecked(name), detail: t.notUTF8 } : undefined;
+  if (!isChecked(format)) return undefined;
+  if (text === undefined) return { title: t.notChecked(name), detail: t.notUTF8 };
   try {
+    const { check } = await import("./check.ts");
     const problem = await check(text, format);
     return problem && { title: t.notValid(name, String(problem.line)), detail: reveal(problem.message) };
   } catch (error) {
