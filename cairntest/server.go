@@ -8,6 +8,8 @@
 //	}
 //
 // Tests of leases need not wait: Advance lets time pass for them.
+//
+// Of a member, the package uses only the embedding API, the client and internal/api/leaseclock.
 package cairntest
 
 import (

@@ -26,7 +26,8 @@ import (
 // much less than a call of gRPC for each. The choice of the server, the checks of its health and
 // the repetition of failed calls stay the same.
 //
-// docs/decisions/0018-short-calls-share-a-stream.md lists the cases in which calls of gRPC remain.
+// docs/decisions/network.md#short-calls-share-a-stream lists the cases in which calls of gRPC
+// remain.
 
 const (
 	callsBefore = 16               // calls to a server, after which the client opens the stream

@@ -1,4 +1,5 @@
-// Package api has no code. Its folders are everything that clients connect to.
+// Package api has no code. Its folders are everything that clients connect to. Those that parse
+// requests and encode responses (v3, v2, gateway, plainkv) must not open a file, or know raft.
 //
 // # The way of a call
 //

@@ -8,7 +8,8 @@ import (
 
 // bookmarks remembers where earlier listings have ended, so that the next ones can begin there. In
 // a bucket with versions, a listing from the first name has to pass a delete marker for each object
-// that retention has ever deleted (docs/decisions/0032). A nil *bookmarks remembers nothing.
+// that retention has ever deleted (docs/decisions/archive.md#the-archive-is-the-raft-log). A nil
+// *bookmarks remembers nothing.
 type bookmarks struct {
 	mu        sync.Mutex
 	timelines []string            // all that the store had at the last listing

@@ -64,5 +64,6 @@
 // (times.go). A [Query] reads from its files and from the database (localread.go).
 //
 // The stores are in internal/storage/objects, and the commands in internal/cli/archivecmd. The
-// decisions 32, 36, 41, 55 and 56 in docs/decisions have the reasons for the design.
+// reasons for the design are in docs/decisions/archive.md and
+// docs/decisions/undo.md#the-local-history.
 package archive

@@ -65,8 +65,8 @@ func describeStep(from, to Moment) string {
 }
 
 // placeTime turns a time into revisions, for the archive and for the local history
-// (docs/decisions/0056). The moments come in the order of the log, and their times in any order.
-// ok is false if all of them are later.
+// (docs/decisions/archive.md#a-time-is-an-interval). The moments come in the order of the log, and
+// their times in any order. ok is false if all of them are later.
 func placeTime(moments iter.Seq[Moment], at time.Time, notes cadence) (p placement, ok bool) {
 	all, step := findCrossings(moments, at, notes)
 	if len(all) == 0 {

@@ -52,7 +52,8 @@ type LocalConfig struct {
 }
 
 // Local is the past that a member knows by itself: the times of revisions, the changes in its
-// database, and files with the changes that compaction has removed (docs/decisions/0041).
+// database, and files with the changes that compaction has removed
+// (docs/decisions/undo.md#the-local-history).
 type Local struct {
 	LocalConfig
 	member  LocalMember

@@ -30,7 +30,7 @@ func (c WallClock) startOf(call func() error) (time.Time, error) {
 func now() time.Time { return WallClock(nil).now() }
 
 // birth is the time of a base, or of a file of the local history, on two clocks. A deletion needs
-// both (docs/decisions/0055).
+// both (docs/decisions/storage.md#a-deletion-needs-evidence).
 type birth struct {
 	wall      time.Time // as it is stored
 	monotonic time.Time // of this process; no earlier than the truth

@@ -1,5 +1,5 @@
 // Package config has the settings of a member, their defaults and their checks. The fields are
-// public API: package cairn exports the types.
+// public API: package cairn exports the types. An option is checked in only one place.
 package config
 
 import (

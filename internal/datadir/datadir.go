@@ -23,6 +23,8 @@
 // marks the log, writes member/current, and switches. The old database stays for the reads in
 // progress. After a crash, a start uses db-INDEX if the log begins at that index, and otherwise the
 // current one. It deletes all others.
+//
+// The package opens log and state together, but must not run a member.
 package datadir
 
 import (

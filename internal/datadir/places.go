@@ -11,7 +11,8 @@ import (
 )
 
 // The operator chooses disks with links and mounts. A directory that is one of them, or whose
-// parent is read-only, keeps its name: it is filled and emptied in its place (decision 46).
+// parent is read-only, keeps its name: it is filled and emptied in its place
+// (docs/decisions/storage.md#the-data-directory).
 
 const (
 	// takenMark is beside the database of an etcd that keeps its name after a take-over.

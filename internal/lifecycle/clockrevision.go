@@ -10,7 +10,8 @@ import (
 // until 2056, which is what clients in Lua print exactly.
 const revisionEpoch = 1735689600
 
-// clockRevision returns a revision that no cluster has reached yet: see docs/decisions/0063.
+// clockRevision returns a revision that no cluster has reached yet: see
+// docs/decisions/archive.md#the-clock-raises-the-revision.
 func (p *Process) clockRevision() int64 {
 	now := time.Now
 	if clock := p.Config.Env().Clock; clock != nil {

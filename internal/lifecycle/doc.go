@@ -1,5 +1,5 @@
 // Package lifecycle decides how a member starts, and when it may serve. It has two duties that
-// pull against each other (docs/decisions/0059):
+// pull against each other (docs/decisions/membership.md):
 //
 //   - Two clusters take writes only after an operator has overruled a warning.
 //   - A cluster with intact data and a quorum serves, unless an operator has replaced it.
@@ -14,4 +14,6 @@
 //	member.AwaitGates()                  // then clients are served
 //
 // Read start.go and gates.go first. Whoever needs to know whether the member serves asks [Gates].
+//
+// The package must not build a part, or open a port.
 package lifecycle

@@ -15,9 +15,9 @@ const (
 	minClockCredit   = 300 * time.Millisecond
 )
 
-// leaseClock measures the time that counts against leases (decision 38). It stops by itself, so it
-// also stops while the process is frozen. It is never faster than the member's clock, so no lease
-// ends earlier than its client was told.
+// leaseClock measures the time that counts against leases (docs/decisions/leases.md#outages). It
+// stops by itself, so it also stops while the process is frozen. It is never faster than the
+// member's clock, so no lease ends earlier than its client was told.
 type leaseClock struct {
 	stopsAt    time.Duration // on the member's clock
 	stoppedFor time.Duration // the sum of all stops that have ended

@@ -11,8 +11,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// Deadlines watches when leases end (decision 8). Every member watches, but only a leader acts, by
-// proposing what Tick returns.
+// Deadlines watches when leases end (docs/decisions/leases.md). Every member watches, but only a
+// leader acts, by proposing what Tick returns.
 //
 // A grant or a renewal in the log opens a lease. The leader may renew an open lease in its memory,
 // so the other members do not know its deadline. A checkpoint closes the lease, and so does the

@@ -1,5 +1,6 @@
 // Package replica has every decision of one member: what it proposes and proposes again, which
-// reads it may answer, when leases end, and when its disk costs it the leadership.
+// reads it may answer, when leases end, and when its disk costs it the leadership. It must not call
+// a logger: it returns events.
 //
 // A [Replica] is passive, like raft's RawNode, which it owns. Its owner tells it what has happened,
 // and carries out the work that it returns. The server (package host) and the simulator (package

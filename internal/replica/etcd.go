@@ -14,7 +14,8 @@ import (
 )
 
 // noteEtcd has all cairns follow etcd's rule for CORRUPT alarms while an etcd is a member: see
-// docs/decisions/0007. An etcd may lead, so every member calls it once a second.
+// docs/decisions/integrity.md#beside-etcd. An etcd may lead, so every member calls it once a
+// second.
 func (r *Replica) noteEtcd() {
 	r.shareHistory()
 	if r.leader != 0 && r.roster().BesideEtcd() && !r.view.BesideEtcd && !r.view.Repeats &&

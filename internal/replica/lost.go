@@ -11,7 +11,7 @@ import (
 const emptyAfterTicks = 3
 
 // numbering is what a follower knows about the proposals that it has sent to leaders. A leader
-// accepts them only in the order of their numbers: see docs/decisions/0006.
+// accepts them only in the order of their numbers: see docs/decisions/log.md#lost-proposals.
 type numbering struct {
 	last    uint64          // the number of the last proposal
 	applied appliedProposal // the last proposal that has had its effect

@@ -122,7 +122,7 @@ func (r *Replica) serveLeaseRequests(now time.Duration) {
 }
 
 // isReadProof reports whether the request of a forwarder shows all that a read would, so that it
-// needs no round. docs/decisions/0062 has the proof.
+// needs no round. docs/decisions/leases.md#renewals-through-a-follower has the proof.
 func (r *Replica) isReadProof(via wire.Forwarder) bool {
 	index, ok := r.node.PairIndex(via.ID, via.Term)
 	return ok && (index <= r.view.Applied || sabotage.On(r.cfg.Sabotage.UnappliedRenewals))

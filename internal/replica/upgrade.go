@@ -6,7 +6,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// The record of the history holds the level of the cluster: see docs/decisions/0034.
+// The record of the history holds the level of the cluster: see docs/decisions/log.md#new-formats.
 
 // foundHistory gives a new cluster its history, unless an older program is known to be a member. A
 // leader calls it before it proposes the first version, which ends the founding.

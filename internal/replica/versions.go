@@ -81,8 +81,8 @@ func (r *Replica) rangeOfVersions(others []poll.Reply) (lowest, highest string, 
 
 // nextVersion returns the version that the leader has to set, or "". lowest is the lowest version
 // of all members, if it is known. A new cluster gets this version. Later it rises only when the
-// operator asks for it: see docs/decisions/0015. A downgrade begins only while all members are of
-// later versions than its target.
+// operator asks for it: see docs/decisions/log.md#the-cluster-version. A downgrade begins only
+// while all members are of later versions than its target.
 func nextVersion(now string, down machine.Downgrade, lowest string, known bool) string {
 	upTo := func(limit string) string {
 		limit = slices.MinFunc([]string{limit, lowest}, wire.CompareVersions)

@@ -1,7 +1,7 @@
 // Package undo plans the writes that bring back earlier keys, for the command line and for the
 // console. A Plan knows a Source of the past, the Cluster of the present and the user's Choice. A
 // RunFinder finds the changes that may be one mistake. The package uses only the public API, so it
-// has the permissions of its caller, and works with an etcd.
+// has the permissions of its caller, and works with an etcd. It prints nothing.
 package undo
 
 import (

@@ -1,12 +1,3 @@
-// Package watch sends applied changes to watch streams.
-//
-// The hub adds a reference to each change to the queue of every stream that watches the key. Queues
-// are bounded, and the hub never waits for a stream. A stream whose queue is full is lagging: it
-// reads the changes that it has missed from history. A change is encoded once for all of its
-// watchers.
-//
-// The package does not know clients or connections. A stream passes encoded responses to a
-// function.
 package watch
 
 import (

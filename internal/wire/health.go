@@ -9,7 +9,7 @@ import (
 )
 
 // Health says whether a member can serve its clients. The zero value means that it can.
-// docs/decisions/0037 explains what follows from it.
+// docs/decisions/health.md#redirects explains what follows from it.
 type Health struct {
 	Cause Cause
 	Stage Stage

@@ -225,7 +225,7 @@ func TestTheLeaseClockOfAHealthyClusterNeverStops(t *testing.T) {
 	require.Equal(t, before, stopped())
 }
 
-// The bound of decision 38: of each commit, about 0.8 s count.
+// The bound in docs/decisions/leases.md#outages: of each commit, about 0.8 s count.
 func TestALeaseEndsWhileAllDisksAreSlow(t *testing.T) {
 	for _, voters := range []int{1, 3} {
 		s := scenario(t, 1, faultlessPlan(voters))

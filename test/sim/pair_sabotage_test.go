@@ -10,7 +10,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// The plans that show each condition of docs/decisions/0062 to be needed.
+// The plans that show each condition of
+// docs/decisions/reads.md#a-follower-and-its-leader-are-a-quorum to be needed.
 
 // reading has many quick clients of keys, and no fault yet.
 func reading(p *plan, voters int) {

@@ -20,6 +20,9 @@
 //   - truth, check, state, leasecheck, treemodel, history: the checks
 //   - plan: what a seed decides before a run begins
 //   - sabotage: defects that tests add on purpose, to show that the checks find them
+//
+// It must not decide for a member, or break a rule of one: a sabotage stands beside its rule,
+// behind sabotage.On.
 package sim
 
 import (

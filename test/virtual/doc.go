@@ -1,6 +1,7 @@
 // Package virtual runs whole members in virtual time. They have the API, the transport, the log
 // and Pebble that cairn ships. Only the network, the disks and the clock are replaced. A minute of
-// waiting costs a fraction of a second, and a busy machine changes no result.
+// waiting costs a fraction of a second, and a busy machine changes no result. The package must not
+// start a process.
 //
 // A scenario tests one thing:
 //

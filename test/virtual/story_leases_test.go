@@ -119,7 +119,8 @@ func TestALeaseOutlivesALostQuorum(t *testing.T) {
 
 // One leader crashes while leases are renewed, and the machine of the next one disappears while
 // they expire. Each lease lasts for its TTL after the last renewal. An election may add half of
-// the TTL, and the checkpoints are rounded (decision 8).
+// the TTL, and the checkpoints are rounded
+// (docs/decisions/leases.md#the-lease-of-a-dead-client-ends).
 func TestLeasesOutliveLeaders(t *testing.T) {
 	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
 		const ttl, leases = 10 * time.Second, 12

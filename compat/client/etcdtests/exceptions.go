@@ -35,7 +35,7 @@ var historyInPages = difference{
 var firstWrite = difference{
 	failure: "use of closed network connection",
 	reason: "The client leaves a silent endpoint before the deadline. It cannot repeat the first " +
-		"write of a new cluster (decision 17), so it returns Unavailable, and not a timeout",
+		"write of a new cluster, so it returns Unavailable, and not a timeout",
 	isRace: true,
 }
 

@@ -1,6 +1,7 @@
 // Package access finds out which user calls a member, whether that user may call this method or
 // page at all, and whether the user's rate allows it. The gRPC services, the JSON gateway, the v2
-// API and the member's own HTTP pages all ask it. The table of endpoints is in endpoints.go.
+// API and the member's own HTTP pages all ask it. The table of endpoints is in endpoints.go. It
+// must not know what is stored.
 //
 // Which keys a user may touch is decided by internal/state/auth.
 package access

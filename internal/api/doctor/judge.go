@@ -1,4 +1,5 @@
-// Package doctor finds problems of a cluster in the reports of its members, and gives advice.
+// Package doctor finds problems of a cluster in the reports of its members, and gives advice. Its
+// advice must not decide a start.
 //
 // It must never send a request to a member, and stores nothing: it only judges the reports that it
 // gets.

@@ -1,5 +1,6 @@
 // Package inspect serves the Inspect service: what a member knows about its cluster, its keys and
-// its clients. The web console and "cairn top" use it.
+// its clients. The web console and "cairn top" use it. It must not change anything, or keep a
+// writer waiting. Its messages are in api/inspect.
 //
 // Each call reads one view of the state, without waiting for other members, so that it also works
 // while the cluster has no leader. A caller sees only the keys that it may read. What other members

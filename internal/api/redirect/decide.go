@@ -1,10 +1,11 @@
-// Package redirect sends the clients of a sick member to other members.
+// Package redirect sends the clients of a sick member to other members. It must not read a header:
+// access.ClientOf tells who the client is.
 //
 // A sick member refuses single calls, and keeps its port open. A client with other endpoints
 // retries there. A client without one comes back, and then gets the usual response of this member.
 //
 // [Decide] has the rule for a new call. A [Redirector] gives it its facts, carries out its
-// verdicts, and ends the open streams that must move. See docs/decisions/0037.
+// verdicts, and ends the open streams that must move. See docs/decisions/health.md#redirects.
 package redirect
 
 import (

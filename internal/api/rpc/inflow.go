@@ -12,7 +12,8 @@ import (
 
 // inflow decides when the messages of a connection may arrive. Clients send the frames of their
 // streams in turn, so no message of a burst would end before nearly all have come. Therefore the
-// window of a stream stays closed until there is memory for its whole message. See decision 31.
+// window of a stream stays closed until there is memory for its whole message. See
+// docs/decisions/network.md#large-requests-wait-at-their-clients.
 type inflow struct {
 	pools  *memory.Pools
 	client string // its name in the pools

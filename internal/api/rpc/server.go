@@ -11,7 +11,7 @@
 // Streams that are not gRPC go to the HTTP handler of the listener (page.go).
 //
 // The server accepts compressed requests, but compresses no answers.
-// docs/decisions/0019 has the reasons and the measurements.
+// docs/decisions/network.md#a-lean-grpc-server has the reasons and the tests.
 package rpc
 
 import (

@@ -1,5 +1,6 @@
 // Package tcpproxy forwards TCP connections to the members of a cluster. It distributes the
-// connections over the members, and leaves out those that cannot be reached or do not serve yet.
+// connections over the members, and leaves out those that cannot be reached or do not serve yet. It
+// stores nothing, and checks no permission.
 //
 // It looks only at the first byte of a client, which tells TLS from plain text. TLS, users and
 // limits are between the client and the member.

@@ -9,7 +9,9 @@
 // "cairn gateway" asks for such a handshake before it chooses a member. cairn's Go client can skip
 // the wait, and does so only if no other member is within its reach. Calls that arrive all the same
 // get the verdict of [Decide]. A member that has served and then becomes unhealthy is another
-// matter: see docs/decisions/0037.
+// matter: see docs/decisions/health.md#redirects.
+//
+// The package must not know a request, or wait.
 package traffic
 
 import (

@@ -1,6 +1,6 @@
 // Package v2proxy forwards the v2 HTTP API to the members of a cluster (v2-http.md section 16). It
 // learns the members from their peer ports, keeps the list up to date, and tries the next member
-// when one cannot be reached.
+// when one cannot be reached. The members check permissions.
 //
 // It does not know what a request means, and stores no keys.
 package v2proxy

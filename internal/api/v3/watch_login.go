@@ -16,7 +16,8 @@ import (
 
 // A stream has the token of its opening for its whole life. A simple token keeps working there (see
 // access.Call.KeepLogin), but an expired JWT admits no new watch. So the member ends such a stream,
-// unless that would cost its client a watch. See docs/decisions/0049.
+// unless that would cost its client a watch. See
+// docs/decisions/reads.md#a-stream-outlives-its-token.
 
 // errLogInAgain has the code that makes clients open a new stream, and create their watches again.
 var errLogInAgain = status.Error(codes.Unavailable,

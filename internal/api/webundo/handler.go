@@ -1,6 +1,6 @@
 // Package webundo runs the planner of undo for the web console. It reads and writes through the
 // member's gRPC server, with the caller's token. So permissions, rate limits and the audit log
-// apply to each step, as they do for `cairn undo`.
+// apply to each step, as they do for `cairn undo`. Only the planner decides about a key.
 //
 // The routes belong to the console, and change with it.
 package webundo

@@ -1,4 +1,5 @@
-// Package pace slows long work down while clients are active.
+// Package pace slows long work down while clients are active. It says how long to pause, and must
+// not wait itself.
 package pace
 
 import "time"

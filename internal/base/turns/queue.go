@@ -1,7 +1,10 @@
 // Package turns decides which call goes next when a resource is busy. Clients take turns by the
-// cost of their calls, and so do the connections of one client. See docs/decisions/0044.
+// cost of their calls, and so do the connections of one client. See
+// docs/decisions/load.md#clients-take-turns.
 //
 // The package has no clock, lock or goroutine: the same calls give the same order.
+//
+// The queue must not know a method: package fair says who calls, and what a call costs.
 package turns
 
 import (

@@ -1,4 +1,5 @@
-// Package apply has the command that brings a file or a folder into a prefix, in one revision.
+// Package apply has the command that brings a file or a folder into a prefix, in one revision. It
+// uses only the public API, and must not put a value into a message without --values.
 package apply
 
 import (

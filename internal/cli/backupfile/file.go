@@ -1,4 +1,5 @@
-// Package backupfile reads keys and their changes from a backup of cairn or a snapshot of etcd.
+// Package backupfile reads keys and their changes from a backup of cairn or a snapshot of etcd. It
+// must not change the file.
 //
 // Such a file is sorted by revision, and has no index of its keys. So each question reads all
 // records, and sorts the selected ones in a spool. The memory does not grow with the file.

@@ -1,5 +1,5 @@
 // Package command has what cairn's own commands share: the client, the output, and requests that
-// wait at a rate limit.
+// wait at a rate limit. These commands must use nothing but the public API.
 package command
 
 import (

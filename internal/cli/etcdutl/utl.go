@@ -1,6 +1,7 @@
 // Package etcdutl implements etcd's tool for the files of stopped members, with the same commands,
 // flags, output formats and exit codes. What it does to files is in package datadir. Only
-// "cairn restore" of an archive uses the network, through package archivecmd.
+// "cairn restore" of an archive uses the network, through package archivecmd. No command asks a
+// cluster.
 package etcdutl
 
 import (

@@ -1,5 +1,5 @@
 // Package render has the command that brings keys into files: one file for each key, or the
-// results of the templates of confd.
+// results of the templates of confd. It uses only the public API, and must not write a key.
 //
 // A keyCopy holds the keys of one revision. A target makes files of them, in rounds. With --watch,
 // a schedule says when the next round and the next reload are due.

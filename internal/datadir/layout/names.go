@@ -1,6 +1,8 @@
 // Package layout says what a data directory has, and what an operation may do with it. Scan reads
 // the disk and returns a State. Plan is a pure function of that State. Package datadir carries the
-// plan out, and scans again when it has taken a lock or changed a name (decision 53).
+// plan out, and scans again when it has taken a lock or changed a name
+// (docs/decisions/storage.md#the-data-directory). This package must not change a file, or take an
+// error for a missing file.
 package layout
 
 import "strings"

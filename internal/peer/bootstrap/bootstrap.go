@@ -1,6 +1,6 @@
 // Package bootstrap answers one question: who are the first members of a cluster? A member asks it
 // at its first start, when it has no log yet. Later starts read the answer from the log, whatever
-// the options are.
+// the options are. The package must not run a member.
 package bootstrap
 
 import (

@@ -28,7 +28,8 @@ type Permit struct {
 	Archive string
 }
 
-// Founding is all that decides whether a joiner may take part in a founding (docs/decisions/0043).
+// Founding is all that decides whether a joiner may take part in a founding
+// (docs/decisions/membership.md#one-bootstrap).
 type Founding struct {
 	Permit
 	Listed   bool // it is in its own --initial-cluster

@@ -20,8 +20,9 @@ import (
 // knows a cluster at its address calls it in this time.
 const foundAfter = 3 * time.Second
 
-// Joiner decides for a member with --autopilot that has no data (docs/decisions/0040). It has no
-// clock, disk or network: the server and the simulator drive it.
+// Joiner decides for a member with --autopilot that has no data
+// (docs/decisions/membership.md#autopilot). It has no clock, disk or network: the server and the
+// simulator drive it.
 type Joiner struct {
 	// Me has an ID that this process has drawn. It is never stored, so no copy of a disk has it.
 	Me cluster.JoinRequest

@@ -1,5 +1,5 @@
 // Package clustersecret lets the members of a cluster prove to each other that they know a common
-// secret.
+// secret. It must not know what they send afterwards.
 //
 // A member that dials another one always uses TLS, also for http URLs. In the handshake both sides
 // agree on Protocol. Then each side proves that it knows the secret. The proof is bound to this TLS

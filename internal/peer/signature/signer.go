@@ -1,7 +1,8 @@
 // Package signature proves that a request comes from a listed member, in a cluster that has neither
 // a secret nor peer certificates. Each process signs with a key of its own. The receiver gets the
 // public key from the address that its list has for the sender, so a stranger would have to listen
-// there. docs/decisions/0013 has the reasons, and docs/format/peer.md the bytes.
+// there. docs/decisions/network.md#without-a-secret has the reasons, and docs/format/peer.md the
+// bytes. The package must not know what a request carries.
 package signature
 
 import (

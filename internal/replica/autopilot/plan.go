@@ -1,6 +1,6 @@
 // Package autopilot decides which membership change a leader makes by itself. It is one pure
 // function of what the leader knows now, so a new leader can finish what another one has begun.
-// docs/decisions/0040 has the numbered rules.
+// docs/decisions/membership.md#autopilot has the numbered rules.
 package autopilot
 
 import (

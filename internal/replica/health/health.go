@@ -2,7 +2,7 @@
 // autopilot, probes, the doctor and metrics all read its verdict, so they cannot disagree.
 //
 // A [Tracker] is a pure function of the facts that it has been given. It has no clock, and changes
-// nothing but itself. docs/decisions/0042 has the reasons for its rules.
+// nothing but itself. docs/decisions/health.md#one-verdict has the reasons for its rules.
 package health
 
 import (

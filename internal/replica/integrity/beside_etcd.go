@@ -7,7 +7,8 @@ import (
 )
 
 // Beside an etcd, an alarm would stop the writes of all members. So each cairn compares for itself,
-// and only a member that finds its own data wrong acts: see docs/decisions/0047.
+// and only a member that finds its own data wrong acts: see
+// docs/decisions/integrity.md#beside-etcd.
 
 // Differs reports whether this member has found, where it raises no alarm, that its data are not
 // those of the others.

@@ -1,5 +1,6 @@
 // Package integrity finds members whose data differ from those of the others, and heals them. A
 // [Checker] compares hashes and raises the alarm CORRUPT. A [Heal] replaces a member's database.
+// They ask through package poll, and give raft nothing but an alarm.
 package integrity
 
 import (

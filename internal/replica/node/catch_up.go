@@ -13,7 +13,7 @@ import (
 
 // Raft knows only the entries in memory. For a member that needs older ones, it asks for a
 // snapshot, and waits until the member has reached the entries in memory. The node brings the
-// member there with entries from the disk if it can. See docs/decisions/0027.
+// member there with entries from the disk if it can. See docs/decisions/log.md#catching-up.
 
 const (
 	// ReadBytes and readEntries limit one read of the log on the disk.

@@ -10,7 +10,8 @@ import (
 )
 
 // With up to three voters, a follower and its leader are a quorum. So the leader needs no round of
-// heartbeats for the reads and renewals of a follower. docs/decisions/0062 has the proof.
+// heartbeats for the reads and renewals of a follower.
+// docs/decisions/reads.md#a-follower-and-its-leader-are-a-quorum has the proof.
 
 // PairSabotage drops one condition of the proof on purpose, as replica.Sabotage does.
 type PairSabotage struct {

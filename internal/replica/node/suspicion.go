@@ -9,7 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
-// See docs/decisions/0033 for these values.
+// See docs/decisions/log.md#early-elections for these values.
 const (
 	leastPatience  = 35 // percent of the election timeout
 	gapsOfPatience = 3  // a follower waits this many times the longest gap

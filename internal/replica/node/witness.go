@@ -12,7 +12,7 @@ import (
 )
 
 // witness protects the cluster from members that have lost data, which raft assumes never happens.
-// See docs/decisions/0030-members-remember-each-other.md.
+// See docs/decisions/integrity.md#lost-data.
 type witness struct {
 	others      []cluster.Progress // at most one for each member
 	seen        []cluster.Progress // the same, without what was remembered at the start

@@ -1,5 +1,5 @@
 // Package quota decides whether a database or its index is full, and when its member withdraws the
-// alarm NOSPACE.
+// alarm NOSPACE. It must not read a clock, or propose.
 package quota
 
 import "time"

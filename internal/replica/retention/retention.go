@@ -1,4 +1,5 @@
-// Package retention decides when automatic compaction is due, and up to which revision.
+// Package retention decides when automatic compaction is due, and up to which revision. It must not
+// read a clock, or propose.
 //
 // It never reads the time of day, so no wrong clock can cost history. A revision ages only while
 // the member runs: the time in which it is down makes a compaction later, never earlier.

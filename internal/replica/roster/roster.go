@@ -1,5 +1,6 @@
 // Package roster answers questions about the members of a cluster, as one of them sees them: who is
-// connected, which program each one runs, and whether a membership change is safe.
+// connected, which program each one runs, and whether a membership change is safe. It changes
+// nothing.
 package roster
 
 import (
@@ -72,7 +73,7 @@ func (r Roster) BesideEtcd() bool {
 func (r Roster) WithEtcd() bool { return r.BesideEtcd() || r.View.BesideEtcd }
 
 // SparesEtcd reports whether this member must cause no alarm, because an etcd may be a member: see
-// docs/decisions/0047. The note in the log can outlast the last etcd.
+// docs/decisions/integrity.md#beside-etcd. The note in the log can outlast the last etcd.
 func (r Roster) SparesEtcd() bool {
 	return r.BesideEtcd() || r.View.BesideEtcd && !r.OnlyCairns() || r.Guest()
 }

@@ -18,7 +18,8 @@ const CharterKey = "cairnCharter"
 const maxLeft = 64
 
 // Charter is what a cluster with autopilot knows of itself, from level 4 on. The options of each
-// machine go stale when the members change (docs/decisions/0043). A Charter never changes.
+// machine go stale when the members change (docs/decisions/membership.md#one-bootstrap). A Charter
+// never changes.
 type Charter struct {
 	// Size is the number of voters that the cluster should have. It rises with each further voter,
 	// and only an operator lowers it.

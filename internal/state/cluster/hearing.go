@@ -17,7 +17,7 @@ type Self struct {
 }
 
 // Hearing decides from the answers of the other members whether this one may take part in its
-// cluster. A start and the running member use the same rules: see docs/decisions/0030 and 0035.
+// cluster. A start and the running member use the same rules: see docs/decisions/integrity.md.
 type Hearing struct {
 	// Refusal is a *DataLossError or an *OtherHistoryError once the member has to end.
 	Refusal error

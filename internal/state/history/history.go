@@ -1,5 +1,5 @@
 // Package history tells which data descend from which. A history is one line of writes. A founding,
-// a restore and a forced cluster each begin one: see docs/decisions/0035.
+// a restore and a forced cluster each begin one: see docs/decisions/integrity.md#histories.
 //
 // The record of a history is part of the replicated state (docs/format/history.md). A *History
 // never changes. It is nil in a cluster whose upgrade is not finished.

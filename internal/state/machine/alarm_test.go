@@ -37,7 +37,8 @@ func withVoters(t *testing.T, n int) *script {
 	return s
 }
 
-// All members must apply this rule alike: see decision 7.
+// All members must apply this rule alike: see
+// docs/decisions/integrity.md#only-corrupt-members-stop.
 func TestAlarmsForHalfOfTheVotersStopAllWrites(t *testing.T) {
 	for _, c := range []struct {
 		voters int

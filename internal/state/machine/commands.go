@@ -93,7 +93,7 @@ func init() {
 			purpose: "notes the size and the token of the cluster",
 			apply:   (*Machine).noteCharter},
 		// The releases up to 0.9.0 have level 4, and lack this row. No member of theirs gets the
-		// entry: see docs/decisions/0063.
+		// entry: see docs/decisions/archive.md#the-clock-raises-the-revision.
 		{carrier: wire.KindRange, name: raiseKey, level: wire.Level4,
 			purpose: "raises the revision after a restore or a recovery",
 			accepts: isRevision, apply: (*Machine).raiseRevision},

@@ -12,7 +12,7 @@ import (
 
 // etcd tells the hash from before each of its last keepHashes compactions. To compute it in advance
 // would read the whole database. So a compaction lists what it removes, and the hash is computed
-// when somebody asks: see docs/decisions/0060.
+// when somebody asks: see docs/decisions/integrity.md#a-light-check-and-a-deep-one.
 const keepHashes = 10
 
 // All lists of removed records together may take 1/removedShare of the memory of the keyspace.

@@ -383,7 +383,8 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 				indexes := 1
 				if cc.GetType() == raftpb.ConfChangeRemoveNode {
 					indexes = 2 // etcd also stores that the member was removed
-					// It may be the etcd that has kept the version down: see docs/decisions/0015.
+					// It may be the etcd that has kept the version down: see
+					// docs/decisions/log.md#the-cluster-version.
 					if err := m.endRise(); err != nil {
 						return err
 					}

@@ -10,7 +10,7 @@ import (
 )
 
 // Data that a restore or a recovery brings back cannot tell which revisions clients have seen
-// since. The time of day can: see docs/decisions/0063.
+// since. The time of day can: see docs/decisions/archive.md#the-clock-raises-the-revision.
 
 const (
 	raiseKey = ownKeys + "revision"

@@ -1,4 +1,5 @@
-// Package diskqueue lets the log go first on its disk. It is an I/O scheduler for bulk work.
+// Package diskqueue lets the log go first on its disk. It is an I/O scheduler for bulk work. It
+// must not know what a file contains, or a figure about the disk.
 //
 // A disk serves its requests in order, so a sync of the log waits for all that was sent before it.
 // Therefore bulk work waits here, and sends the disk one small piece at a time:
@@ -8,7 +9,7 @@
 //		q.Do(debt, func() error { move q.Piece(debt) bytes, and wait for the disk })
 //	}
 //
-// The log itself never waits here. See docs/decisions/0052.
+// The log itself never waits here. See docs/decisions/storage.md#the-log-goes-first.
 package diskqueue
 
 import (

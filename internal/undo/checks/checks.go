@@ -1,5 +1,5 @@
 // Package checks decides which objects of Kubernetes an undo may write. An undo writes below the
-// API server, so nothing else checks them. See docs/decisions/0048-an-undo-checks-its-plan.md.
+// API server, so nothing else checks them. See docs/decisions/undo.md#checks-for-kubernetes.
 package checks
 
 import (

@@ -1,5 +1,5 @@
 // Package prompt decides when a watch stream gets progress that it has not asked for. Members and
-// the gRPC proxy use it. The reasons are in docs/decisions/0045.
+// the gRPC proxy use it. The reasons are in docs/decisions/reads.md#unasked-progress.
 package prompt
 
 import (

@@ -68,7 +68,8 @@ func (e Effect) OnlyReads() bool { return e == Read || e == ReadOnce }
 // MayRepeat reports whether the client repeats a call that may have been executed.
 func (e Effect) MayRepeat() bool { return e == Read || e == Repeatable }
 
-// Redirect says how an unhealthy member sends a call to another one. See docs/decisions/0037.
+// Redirect says how an unhealthy member sends a call to another one. See
+// docs/decisions/health.md#redirects.
 type Redirect uint8
 
 // The ways to redirect.

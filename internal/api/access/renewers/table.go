@@ -1,6 +1,6 @@
 // Package renewers remembers which simple tokens renew which leases. Such a token may go on with
 // these renewals, and do nothing else, at a member that has forgotten it. Some clients never log in
-// again for a renewal. docs/decisions/0049 has the reasons.
+// again for a renewal. docs/decisions/leases.md#a-renewer-outlives-a-restart has the reasons.
 package renewers
 
 import (
