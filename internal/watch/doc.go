@@ -48,7 +48,7 @@
 //	start      the first one that the client has asked for, or 0 for "now". No progress response
 //	           names an earlier one
 //	from       the first one that the watcher still needs. It moves while the watcher is behind
-//	shown      while it is behind: the one up to which it has got everything, for the inspection API
+//	shown      while it is behind: the one up to which it has got everything, for inspection
 //	told       that of its last event, or of the last progress that its client has requested
 //	createdAt  the one in the response to its creation
 package watch
