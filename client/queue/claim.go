@@ -92,5 +92,5 @@ func (w *worker) claimed(free []choice, resp *pb.TxnResponse) *Task {
 	return &Task{ID: c.id, Value: string(c.task.Value), Attempts: attempts(c.task, c.counter) + 1,
 		Failures: int(c.task.Version) - 1, w: w, key: string(c.task.Key), claim: claim,
 		counter: w.q.counterKey(c.id), guard: client.Compare(client.ModRevision(claim), "=", rev),
-		ended: sync.OnceFunc(func() { w.open.Add(-1) })}
+		ended: new(sync.Once)}
 }

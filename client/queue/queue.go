@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -55,8 +56,8 @@ type Task struct {
 	key     string
 	guard   client.Cmp // holds while the task is ours
 	claim   string
-	counter string // the key that stores Attempts
-	ended   func() // tells the worker, once
+	counter string     // the key that stores Attempts
+	ended   *sync.Once // tells the worker
 }
 
 func (q Queue) validate() error {
@@ -134,7 +135,7 @@ func (t *Task) commit(ctx context.Context, ops ...client.Op) error {
 	if err != nil {
 		return err
 	}
-	t.ended()
+	t.ended.Do(func() { t.w.open.Add(-1) })
 	if !resp.Succeeded {
 		return ErrTaken
 	}
