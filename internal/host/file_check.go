@@ -15,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -46,6 +47,7 @@ var (
 type checkedMember interface {
 	machine() *machine.Machine
 	onApplier(context.Context, func()) error
+	inRound(context.Context, func(*replica.Replica)) error
 	ProposeMessage(context.Context, wire.Kind, proto.Message) (machine.Result, error)
 	RequestTimeout() time.Duration
 }
@@ -246,7 +248,8 @@ func (c *fileChecker) verifyLog(disk *vfs.UncachedReader) error {
 func (c *fileChecker) renewLog() {
 	for damaged := c.log.Cut(); !c.log.Released(damaged); {
 		ctx, cancel := context.WithTimeout(c.life.ctx, c.member.RequestTimeout())
-		// After a failure, the next round proposes it again.
+		// After a failure, the next round does both again.
+		_ = c.member.inRound(ctx, (*replica.Replica).LogDamaged)
 		_, _ = c.member.ProposeMessage(ctx, wire.KindAlarm,
 			&pb.AlarmRequest{Action: pb.AlarmRequest_GET})
 		cancel()

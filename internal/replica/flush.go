@@ -39,6 +39,10 @@ func (r *Replica) askForFlush(now time.Duration) {
 // IndexSaved tells that the machine has saved its index. A flush makes it durable.
 func (r *Replica) IndexSaved() { r.indexSaved = true }
 
+// LogDamaged tells that the next flush must release the log, also its recent entries: a start would
+// fail on them.
+func (r *Replica) LogDamaged() { r.node.DropRecentOnDisk() }
+
 // Flushed tells that the database is durable. v was the view before the flush began; it is nil if
 // the flush has failed. The log is told, and may let go what came before.
 func (r *Replica) Flushed(now time.Duration, v *machine.View) {

@@ -93,6 +93,9 @@ func (n *Node) RecentBefore(index uint64) uint64 {
 	return index - n.recent.after
 }
 
+// DropRecentOnDisk makes only those entries recent that are in memory.
+func (n *Node) DropRecentOnDisk() { n.recent = recentEntries{after: n.trimmed} }
+
 // Forget removes applied entries up to an index from memory. A peer that needs one of them gets a
 // snapshot.
 func (n *Node) Forget(index uint64) error {
