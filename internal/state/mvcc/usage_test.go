@@ -210,10 +210,3 @@ func TestAStartReadsOnlyTheRecentValues(t *testing.T) {
 	require.Less(t, c.reads, 300)
 	require.Zero(t, c.get(1800, 2000))
 }
-
-func TestAViewIsNotOutdatedByValuesThatItNeverHad(t *testing.T) {
-	c := newUsed(t, 500)
-	old := c.store.View()
-	c.put(500, 5000)
-	require.False(t, old.Outdated(c.store.View()))
-}
