@@ -94,6 +94,10 @@ func (x *search) run(ctx context.Context) error {
 			}
 			return false
 		}
+		if err == wire.ErrCompacted && batch.Searched > 0 { // the next call has the new value
+			batch.Next, err = []byte(kv.Key()), nil
+			return false
+		}
 		if batch.Searched++; h != nil {
 			batch.Hits = append(batch.Hits, h)
 			left, names = left-1, names+len(kv.Key())
@@ -114,11 +118,8 @@ func (x *search) look(e mvcc.Entry) (*inspectpb.Hit, error) {
 		return nil, nil
 	}
 	kv, err := x.kv.Load(e)
-	if err == wire.ErrCompacted { // the key has changed since the search began
-		if inKey {
-			return &inspectpb.Hit{Row: rowOf(e)}, nil
-		}
-		return nil, nil
+	if err == wire.ErrCompacted && inKey { // the key has changed since the search began
+		return &inspectpb.Hit{Row: rowOf(e)}, nil
 	} else if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/apitest"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -100,4 +101,27 @@ func TestSearchFindsAKeyWhoseValueIsCompacted(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "key", string(hit.GetRow().GetKey()))
 	require.Empty(t, hit.Excerpt)
+}
+
+func TestSearchSkipsNoValueThatIsCompacted(t *testing.T) {
+	eng := withoutRecords{mem.New()}
+	store, err := mvcc.Options{Memory: 1}.Open(eng, nil)
+	require.NoError(t, err)
+	store.Put(eng.NewBatch(), []byte("a"), nil, 0)
+	store.Put(eng.NewBatch(), []byte("b"), []byte(strings.Repeat("text", 250)), 0)
+	store.End()
+	store.FreeMemory(10)
+	q := &inspectpb.SearchRequest{Text: "text", Values: true}
+	find, err := matcher(t.Context(), q)
+	require.NoError(t, err)
+	var last *inspectpb.SearchBatch
+	from := func(key string) error {
+		k := newKeyspace(&machine.View{KV: store.View()}, []wire.Range{{}}, wire.Range{Lo: key})
+		send := func(b *inspectpb.SearchBatch) error { last = b; return nil }
+		return (&search{keyspace: k, q: q, find: find, send: send}).run(t.Context())
+	}
+	require.NoError(t, from("a"))
+	require.Equal(t, "b", string(last.Next))
+	require.EqualValues(t, 1, last.Searched)
+	require.Equal(t, wire.ErrCompacted, from("b"), "a caller that goes on must not loop")
 }
