@@ -119,3 +119,20 @@ func TestTheValueOfACompareIsReadWhileItsEntryIsSynced(t *testing.T) {
 		wg.Wait()
 	})
 }
+
+// The machine of a halted member may have half of an entry, which a new view would show.
+func TestAScanGivesAHaltedMemberNoValues(t *testing.T) {
+	withColdValues(t, func(t *testing.T, r *rig) {
+		r.scans.coldRead.Store(int64(time.Second))
+		kv := r.h.KV()
+		for n := range 20 {
+			_, err := kv.Load(kv.Get(fmt.Sprint(n)))
+			require.NoError(t, err)
+		}
+		synctest.Wait() // the scan waits for the disk
+		r.h.life.halt.Store(&engine.Damage{Cause: assert.AnError})
+		before := r.h.View()
+		time.Sleep(2 * time.Second)
+		require.Same(t, before, r.h.View())
+	})
+}

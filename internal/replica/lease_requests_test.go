@@ -81,3 +81,21 @@ func TestOnlyALeaderThatCanWriteEndsALease(t *testing.T) {
 	s.run(5 * time.Second)
 	require.NotContains(t, s.out.String(), "LeaseExpired")
 }
+
+// The next leader would give a closed lease only the time of its checkpoint.
+func TestTheRequestOfAFollowerConfirmsOnlyAnOpenLease(t *testing.T) {
+	s, leader := newCluster(t, 3)
+	leader.grant(1, 600)
+	s.run(25 * time.Second) // a checkpoint closes the lease
+	via := wire.Forwarder{ID: uint64(s.followerOf(leader).id), Term: leader.machine.View().Term}
+	for _, atOnce := range []int{0, 1} {
+		leader.answers = nil
+		leader.r.RenewFor(via, leader.ticket(""), 1)
+		leader.step()
+		require.Len(t, leader.answers, atOnce)
+		s.settle()
+		require.Equal(t, []int64{600}, leader.answers[0].Seconds)
+		l, _ := leader.machine.View().Leases.Get(1)
+		require.Zero(t, l.RemainingSeconds)
+	}
+}
