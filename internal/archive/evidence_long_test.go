@@ -70,6 +70,7 @@ func TestEachCallToTheStoreFailsInTurn(t *testing.T) {
 				return nil, err
 			}
 			s := &Shipper{Config: Config{Archive: w.Archive, Member: w.newMember(log, 2)}}
+			s.sighting.Store(new(sighting))
 			_, err = s.lookForPromotion(w.Context())
 			return []any{ended.End, ended.LastEntry(), s.Promotion()}, err
 		})
