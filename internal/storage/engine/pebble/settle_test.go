@@ -19,26 +19,36 @@ import (
 // Merging must leave their tables alone.
 // That also holds if settle does not get its turn, as in a large database under a heavy load.
 func TestRecordsAreWrittenOnce(t *testing.T) {
-	t.Run("settled", func(t *testing.T) { recordsAreWrittenOnce(t, true) })
-	t.Run("left in level 0", func(t *testing.T) { recordsAreWrittenOnce(t, false) })
+	small := recordLoad{memTable: 256 << 10, records: 20_000, random: 1000}
+	t.Run("settled", func(t *testing.T) { recordsAreWrittenOnce(t, small, true) })
+	t.Run("left in level 0", func(t *testing.T) { recordsAreWrittenOnce(t, small, false) })
+	// Eight pieces of such records are so small that a merge of Meta would take them along.
+	pieces := recordLoad{memTable: defaultMemTableSize, records: 150_000, random: 500}
+	t.Run("in pieces", func(t *testing.T) { recordsAreWrittenOnce(t, pieces, false) })
 }
 
-func recordsAreWrittenOnce(t *testing.T, settle bool) {
-	e, err := Open(vfs.OS(), t.TempDir(), Options{MemTableSize: 256 << 10})
+// recordLoad describes records of 1000 bytes.
+type recordLoad struct {
+	memTable int64
+	records  uint64
+	random   int // bytes of each value that do not compress
+}
+
+func recordsAreWrittenOnce(t *testing.T, load recordLoad, settle bool) {
+	e, err := Open(vfs.OS(), t.TempDir(), Options{MemTableSize: load.memTable})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, e.Close()) }()
 	if !settle {
 		e.defragmenter.stop()
 	}
 	var key [17]byte
-	value := make([]byte, 1000)
-	const n = 20_000
+	value, n := make([]byte, 1000), load.records
 	for i := uint64(0); i < n; {
 		b := e.NewBatch()
 		for range 20 {
 			i++
 			binary.BigEndian.PutUint64(key[:], i)
-			_, _ = rand.Read(value) // a merge must not make it smaller
+			_, _ = rand.Read(value[:load.random]) // a merge must not make it smaller
 			b.Set(engine.Key, key[:], value)
 		}
 		b.Set(engine.Meta, []byte("consistent_index"), key[:8])
@@ -58,11 +68,11 @@ func recordsAreWrittenOnce(t *testing.T, settle bool) {
 		merged += m.Levels[i].TableBytesCompacted
 	}
 	t.Log("bytes merged:", merged)
-	require.Less(t, merged, uint64(n*1000/5))
+	require.Less(t, merged, n*uint64(load.random)/5)
 	if settle {
 		require.Positive(t, m.Compact.MoveCount)
 	}
 	seen := 0
 	require.NoError(t, e.Scan(engine.Key, nil, nil, func(_, _ []byte) bool { seen++; return true }))
-	require.Equal(t, n, seen)
+	require.EqualValues(t, n, seen)
 }
