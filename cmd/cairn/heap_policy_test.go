@@ -99,6 +99,16 @@ func TestMemoryThatTheLoadDoesNotNeedIsReturned(t *testing.T) {
 	require.Equal(t, 2, h.releases, "a start does not stop for it")
 }
 
+func TestTheHeadroomOfRareCollectionsIsNotReturned(t *testing.T) {
+	h := newPlannedHeap(40, 28) // thousands of connections
+	h.run(time.Minute, 1, 0)
+	h.facts.resident += h.facts.live * int64(h.plan.percent) / 100
+	h.run(time.Minute, 1, 0)
+	require.Zero(t, h.releases)
+	h.run(time.Minute, 0, 0)
+	require.Equal(t, 1, h.releases, "at rest")
+}
+
 func TestAShortPeakDoesNotRaiseTheSoftLimit(t *testing.T) {
 	h := newPlannedHeap(40, 8)
 	h.facts.limit = 250 * mib
