@@ -36,7 +36,8 @@ func TestListingsOfLocksAndServices(t *testing.T) {
 		{"shop", "locks", "", `^NAME.*\nshop/job +holder +- +\d+` + lease +
 			`-\nshop/job +waiting.*\n$`},
 		{"shop", "services", "", `^SERVICE.*\nshop/web +a:1` + lease + `-\n$`},
-		{"shop", "services", "-wjson", `"state":"INSTANCE","value":"a:1"`},
+		{"shop", "services", "-wjson",
+			`"key":"shop/web/a:1",.*"state":"INSTANCE",.*"value":"a:1"`},
 		{"shop", "locks", "secret", `^Error: etcdserver: permission denied\n$`},
 		{"root", "services", "other", `^No services were found.\n$`},
 	} {
