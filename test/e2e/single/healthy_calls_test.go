@@ -49,7 +49,8 @@ func TestSearchEnds(t *testing.T) {
 	t.Parallel()
 	m := process.StartSingle(t)
 	c, ctx := m.Connect(), testtime.Context(t)
-	_, err := c.Put(ctx, "big", strings.Repeat("a", 1_500_000))
+	// A value without the x of the expression would be passed over at once.
+	_, err := c.Put(ctx, "big", strings.Repeat("a", 1_500_000)+"x")
 	require.NoError(t, err)
 	search := func(ctx context.Context, text string) error {
 		st, err := inspectpb.NewInspectClient(c.ActiveConnection()).Search(ctx,
