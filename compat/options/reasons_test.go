@@ -65,7 +65,7 @@ var reasons = []reason{
 	{"more forms of values", func(d difference) bool {
 		return d.name == etcdRefuses && oneOf(d.option+"="+d.value, "quota-backend-bytes=8GiB",
 			"auto-compaction-retention=1d", "cors=http://a", "logger=capnslog",
-			"v2-deprecation=not-yet")
+			"v2-deprecation=not-yet", "max-request-bytes=8GiB")
 	}},
 	{"a negative number that is not used", func(d difference) bool {
 		return d.name == etcdRefuses && d.value == "-1" && oneOf(d.option, "snapshot-count",
