@@ -36,6 +36,7 @@ test("a broken value gets the line of its error", async () => {
 
 test("what programs read is valid", async () => {
   for (const [format, text] of [
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: the YAML names a variable
     ["yaml", "base: &b {a: 1}\nc:\n  <<: *b\n  d: !Ref x\n---\n- ${HOME}\n"],
     ["yaml", ""],
     ["yaml", "\ufeff- a\n- b\n"],

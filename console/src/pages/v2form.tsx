@@ -44,7 +44,7 @@ interface NodeFormProps {
 }
 
 export function NewNode({ node, onClose, onSaved }: NodeFormProps) {
-  const first = { key: show(fromText(node.key!)), ttl: "", ...splitLines("") };
+  const first = { key: show(fromText(node.key ?? "/")), ttl: "", ...splitLines("") };
   const form = useForm("new-v2-key", first, async (now, unanswered) => {
     const path = asName(typed(now.key)).replace(/^\/?/, "/");
     // A browser would resolve these parts of an address.
@@ -77,7 +77,7 @@ function mayReplace(theirs: Node | undefined): Promise<boolean> {
 }
 
 export function EditNode({ node, onClose, onSaved }: NodeFormProps) {
-  const path = node.key!;
+  const path = node.key ?? "/";
   const formatOf = useRef(formatOfChange(fromText(path), fromText(node.value ?? ""))).current;
   const first = { ttl: String(node.ttl ?? ""), ...splitLines(node.value ?? "") };
   const form = useForm("edit-v2-key", first, async (now, unanswered) => {

@@ -42,7 +42,12 @@ export function useForm<V extends Texts>(name: string, first: V, send: Send<V>):
   const [now] = useState({ first, values: first, busy: false, error: "", unanswered: [] as V[], open: true });
   const [, draw] = useState({});
   const update = (changes: Partial<typeof now>) => draw({ ...Object.assign(now, changes) });
-  useLayoutEffect(() => () => void (now.open = false), []);
+  useLayoutEffect(
+    () => () => {
+      now.open = false;
+    },
+    [],
+  );
 
   const submit = async (action = send) => {
     if (now.busy) return;

@@ -48,7 +48,9 @@ export function Verdict({ text, format }: { text: string; format: Format }) {
   useEffect(() => {
     let current = true;
     if (!isLarge) complaintAbout(text, format).then((complaint) => current && setResult({ format, complaint }));
-    return () => void (current = false);
+    return () => {
+      current = false;
+    };
   }, [text, format]);
   const complaint = isLarge ? undefined : result?.complaint;
   const says = () => {

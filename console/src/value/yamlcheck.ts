@@ -2,6 +2,7 @@
 import { Composer, isAlias, isMap, isScalar, Lexer, Parser, visit } from "yaml";
 
 /** YAML allows neither these control characters, nor the two that are no characters. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it looks for them
 const notInYAML = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x84\x86-\x9f\ufffe\uffff]/;
 
 const tokensAtOnce = 20_000;
