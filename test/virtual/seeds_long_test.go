@@ -21,6 +21,7 @@ func TestWatchesLeaveADatabaseThatStallsTwice(t *testing.T) {
 // Large puts leave the old leader, whose log is slow, so far behind that it mostly gets a snapshot.
 func TestASlowMemberInstallsASnapshotBesideItsClients(t *testing.T) {
 	p := draw(3964395499)
+	p.ColdValues = false // the search has found this plan without them
 	require.Equal(t, "slow-log of the leader for 20s", p.faults[2].String(),
 		"draw has changed, so this seed has lost its fault")
 	check(t, p)
