@@ -1,6 +1,8 @@
 package lastrun
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -66,16 +68,23 @@ func TestOnlyTheEndOfAPeriodIsEarly(t *testing.T) {
 	require.Zero(t, Early(at(t, "05T10:00:01Z"), 2*time.Second))
 }
 
-// Each later release must read this record.
-const firstRecord = `{"version":1,"machine":"web-1","started":"2027-01-05T10:00:00Z",` +
-	`"ended":"2027-01-05T10:00:07Z","result":"exit status 3","holder":"job/694d"}`
+// The files have the values of version 1. They must not change: each later release reads them.
+func TestStoredRecordsKeepTheirMeaning(t *testing.T) {
+	started, ended := at(t, "05T10:00:00Z"), at(t, "05T10:00:07Z")
+	for file, want := range map[string]Record{
+		"last-run-1-begun.json": {1, "web-1", started, time.Time{}, "", "job/694d"},
+		"last-run-1-ended.json": {1, "web-1", started, ended, "exit status 3", "job/694d"},
+	} {
+		stored, err := os.ReadFile(filepath.Join("testdata", file))
+		require.NoError(t, err)
+		r, err := parse("job"+Suffix, stored)
+		require.NoError(t, err, file)
+		require.Equal(t, want, *r, file)
+		require.Equal(t, string(stored), encode(want), file)
+	}
+}
 
-func TestTheFormatOfARecord(t *testing.T) {
-	r, err := parse("job"+Suffix, []byte(firstRecord))
-	require.NoError(t, err)
-	require.Equal(t, Record{1, "web-1", at(t, "05T10:00:00Z"), at(t, "05T10:00:07Z"),
-		"exit status 3", "job/694d"}, *r)
-	require.Equal(t, firstRecord, encode(*r))
+func TestOtherValuesAreNoRecords(t *testing.T) {
 	for _, other := range []string{"", "yesterday", "{}", "null", `{"version":2}`} {
 		_, err := parse("job"+Suffix, []byte(other))
 		require.ErrorIs(t, err, ErrUnreadable, other)
