@@ -7,8 +7,6 @@ import (
 	"github.com/cairn-kv/cairn/cairntest"
 )
 
-// docs:begin main
-
 var shared *cairntest.Server
 
 func TestMain(m *testing.M) {
@@ -18,8 +16,6 @@ func TestMain(m *testing.M) {
 	stop()
 	os.Exit(code)
 }
-
-// docs:end
 
 func TestTheSharedServer(t *testing.T) {
 	if _, err := shared.Client().Put(t.Context(), "greeting", "hello"); err != nil {

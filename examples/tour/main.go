@@ -67,8 +67,6 @@ func save(ctx context.Context, c *client.Client) error {
 
 // docs:end
 
-// docs:begin list
-
 // list reads page by page. So it needs little memory, however many keys there are.
 func list(ctx context.Context, c *client.Client) error {
 	for kv, err := range c.Prefix(ctx, "prices/") {
@@ -79,8 +77,6 @@ func list(ctx context.Context, c *client.Client) error {
 	}
 	return nil
 }
-
-// docs:end
 
 // docs:begin routes
 

@@ -11,8 +11,6 @@ import (
 	"testing"
 )
 
-// docs:begin start
-
 // startCairn returns the endpoint of a server that ends with the test.
 func startCairn(t *testing.T) string {
 	cmd := exec.CommandContext(t.Context(), "cairn", "dev", "--members", "1", "--print-endpoints")
@@ -32,5 +30,3 @@ func startCairn(t *testing.T) string {
 	}
 	return strings.TrimSpace(endpoint)
 }
-
-// docs:end
