@@ -130,7 +130,7 @@ unit() {
 		test "$(etcdctl get old --print-value-only)" = data
 		systemctl stop etcd
 	EOF
-	printed member useradd | on_debian
+	printed production useradd | on_debian
 	on_debian <<<'cp deploy/systemd/cairn-backup.* /etc/systemd/system/'
 	printed restore cairn-backup.timer | on_debian
 	on_debian <<-'EOF'
