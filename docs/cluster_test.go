@@ -79,8 +79,7 @@ func TestCommandsOfTheClusterGuides(t *testing.T) {
 
 	// A member that its own list names joins by itself. Another one is a spare.
 	start := func(name string) string {
-		return inBackground(name,
-			strings.Replace(page.commands("NAME="+name), "cairn ", "exec cairn ", 1))
+		return inBackground(name, page.commands("NAME="+name)+"exec "+c.command)
 	}
 	c.sh(start("g") + "echo $! >g.pid\n" + start("f") + serves("f"))
 	page.await("cairn status")
