@@ -28,38 +28,37 @@ A member reads its options from the command line, from environment variables, or
 | environment variable | ` + "`ETCD_DATA_DIR=/var/lib/cairn cairn`" + ` |
 | configuration file | ` + "`cairn --config-file cairn.yaml`, with the line `data-dir: /var/lib/cairn`" + ` |
 
-- Flags and variables can be combined, but the same option must not be set by both. Commas separate the items of a list.
+- The variable of a flag is its name in capitals, with underscores, after ETCD_. Set only one of the two.
 - With a configuration file, all other flags and variables are ignored, except CAIRN_CLUSTER_SECRET, [CAIRN_ROOT_PASSWORD and CAIRN_ROOT_PASSWORD_FILE](auth.md#start-with-authentication-on).
-- The [sample file](cairn.yaml) has all keys with their defaults. A duration in the file is a string such
-  as 10m or, as in the files of etcd, a number of nanoseconds. Check a file with ` + "`cairn config check FILE`" + `.
-- In the file, the letter case of a key does not matter. If a key appears twice, the last value counts. A boolean can also be
-  yes, no, on or off. The value of a text option stays text, even if it looks like a number: the name 007 does not become 7.
-- If the file has an unknown key, a member starts with a warning, and ` + "`cairn config check`" + ` fails.
+- Check a file with ` + "`cairn config check FILE`" + `. A member only warns of an unknown key.
 - The exit code is 2 if the command line cannot be read, and 1 for any other error at the start.
-- Programs that embed a member set the same options as fields of ` + "`cairn.Config`" + `.
+
+This page explains the options that are new or mean something else than in etcd, and lists the others with their defaults.
+` + "`cairn start --help`" + ` and the [sample file](cairn.yaml) explain all of them. The specification has the [smaller differences](../spec/differences.md#flags-that-work-differently).
 `
 
-// reference returns the page that explains all options.
+// explained names the options for which a reader cannot rely on the manual of etcd.
+var explained = strings.Fields(`
+	enable-v2 v2-mirror-prefix console cluster-name cluster-color cors host-whitelist
+	cluster-secret-file take-over redirect-clients election-timeout corrupt-check-time feature-gates
+	autopilot found-until cluster-size join replace-after zone leader-priority memory-limit
+	archive archive-key-file archive-keep archive-every history-keep rpc-server
+	audit-log audit-log-level audit-log-max-size audit-log-max-backups audit-log-max-age
+	audit-log-compress client-cert-allowed-cn metrics-prefixes inspect`)
+
+// reference returns the page that lists all options.
 func reference() string {
 	c := config.Default()
 	options := newTable(&c)
 	var b strings.Builder
 	b.WriteString(referenceHead)
-	group := ""
-	for _, o := range withEffect(options, works) {
-		if o.group != group {
-			group = o.group
-			fmt.Fprintf(&b, "\n## %s\n\n| option | type and default | meaning |\n| --- | --- | --- |\n", group)
+	for rest := withEffect(options, works); len(rest) > 0; {
+		end := slices.IndexFunc(rest, func(o *option) bool { return o.group != rest[0].group })
+		if end < 0 {
+			end = len(rest)
 		}
-		names := fmt.Sprintf("`--%s`<br>`%s`", o.name, o.variable())
-		if len(o.path) > 1 {
-			names += "<br>in the file: `" + strings.Join(o.path, ": ") + "`"
-		}
-		def := ""
-		if o.def != "" {
-			def = "<br>`" + o.def + "`"
-		}
-		fmt.Fprintf(&b, "| %s | %s%s | %s |\n", names, o.kind, def, markdown(o.help))
+		b.WriteString(groupSection(rest[:end]))
+		rest = rest[end:]
 	}
 	b.WriteString("\n## Options of etcd without an effect\n\n" +
 		"cairn [ignores some options](../spec/differences.md#flags-without-an-effect). It warns of " +
@@ -77,6 +76,31 @@ func reference() string {
 	fmt.Fprintf(&b, "| `%s` | the same without `experimental-` |\n",
 		strings.Join(names(prefixed), "`, `"))
 	return b.String()
+}
+
+// groupSection returns a table of the explained options of one group, and a list of the others.
+func groupSection(group []*option) string {
+	var rows, others []string
+	for _, o := range group {
+		name := "`--" + o.name + "`"
+		if o.def != "" {
+			name += " (`" + o.def + "`)"
+		}
+		if slices.Contains(explained, o.name) {
+			rows = append(rows, "| "+name+" | "+markdown(o.help)+" |\n")
+		} else {
+			others = append(others, name)
+		}
+	}
+
+	text := "\n## " + group[0].group + "\n"
+	if len(rows) > 0 {
+		text += "\n| option (default) | meaning |\n| --- | --- |\n" + strings.Join(rows, "")
+	}
+	if len(others) > 0 {
+		text += "\nAs in etcd: " + strings.Join(others, ", ") + ".\n"
+	}
+	return text
 }
 
 var flagName = regexp.MustCompile(`--[a-z0-9-]+`)

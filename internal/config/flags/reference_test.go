@@ -30,6 +30,15 @@ func TestGeneratedFiles(t *testing.T) {
 	}
 }
 
+func TestEachExplainedOptionExists(t *testing.T) {
+	c := config.Default()
+	var known []string
+	for _, o := range withEffect(newTable(&c), works) {
+		known = append(known, o.name)
+	}
+	require.Subset(t, known, explained)
+}
+
 // With all comments removed from its keys, the sample file sets each option to its default.
 func TestSampleFile(t *testing.T) {
 	keys := regexp.MustCompile(`(?m)^( *)#([a-z])`).ReplaceAllString(sampleFile(), "$1$2")
