@@ -7,6 +7,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
 // A member that lacks only recent entries gets these, and no snapshot. Recent are the last
@@ -76,7 +78,9 @@ func (n *Node) receivedByAll() uint64 {
 		return last
 	}
 	n.raw.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
-		if pr.State == tracker.StateReplicate || pr.RecentActive || n.catchUpOf(id) != nil {
+		// pr.RecentActive would not do: raft clears it for all members in each election timeout.
+		present := n.Answers(cluster.ID(id))
+		if present || pr.State == tracker.StateReplicate || n.catchUpOf(id) != nil {
 			last = min(last, pr.Match)
 		}
 	})

@@ -52,6 +52,26 @@ func TestOnlyALeaderKeepsEntriesThatAMemberWaitsFor(t *testing.T) {
 	require.LessOrEqual(t, c.lead.node.keptBytes, 1000)
 }
 
+// A new leader learns how far a member is only when that has synced. From the disk, such a member
+// would get one message for each sync.
+func TestANewLeaderKeepsEntriesForAMemberWithASlowLog(t *testing.T) {
+	c := newSparing(t)
+	c.connect()
+	c.behind.held = true
+	c.lead.node.Transfer(2)
+	c.settle()
+	c.lead = c.m[2]
+	c.writeLarge(100)
+	c.run(3 * c.lead.node.electionTimeout())
+	require.GreaterOrEqual(t, c.lead.node.keptBytes, 100*100)
+
+	c.behind.held = false
+	c.run(3 * tick)
+	require.Equal(t, c.lead.applied, c.behind.applied)
+	require.Zero(t, c.lead.logReads)
+	require.LessOrEqual(t, c.lead.node.keptBytes, 1000)
+}
+
 func TestRecentEntriesComeFromTheDisk(t *testing.T) {
 	for _, newLeader := range []bool{false, true} {
 		c := newSparing(t)
