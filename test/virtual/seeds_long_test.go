@@ -18,10 +18,9 @@ func TestWatchesLeaveADatabaseThatStallsTwice(t *testing.T) {
 	check(t, p)
 }
 
-// Large puts leave the old leader, whose log is slow, so far behind that it mostly gets a snapshot.
+// Large puts leave the old leader, whose log is slow, so far behind that it often gets a snapshot.
 func TestASlowMemberInstallsASnapshotBesideItsClients(t *testing.T) {
 	p := draw(3964395499)
-	p.ColdValues = false // the search has found this plan without them
 	require.Equal(t, "slow-log of the leader for 20s", p.faults[2].String(),
 		"draw has changed, so this seed has lost its fault")
 	check(t, p)
