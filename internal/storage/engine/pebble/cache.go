@@ -58,6 +58,13 @@ func (c *cacheSizer) noteRead() {
 	c.unreserve, c.timer = nil, time.AfterFunc(quietTime, c.shrink)
 }
 
+// isWhole reports whether reads are frequent.
+func (c *cacheSizer) isWhole() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.unreserve == nil
+}
+
 func (c *cacheSizer) shrink() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

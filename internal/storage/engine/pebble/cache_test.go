@@ -21,9 +21,7 @@ func TestTheCacheHasItsWholeSizeOnlyWhileReadsAreFrequent(t *testing.T) {
 				time.Sleep(time.Second / time.Duration(perSecond))
 				c.noteRead()
 			}
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			return c.unreserve == nil
+			return c.isWhole()
 		}
 		require.False(t, wholeAfter(1000))
 		require.True(t, wholeAfter(2500))

@@ -32,7 +32,12 @@ type catalogFS struct {
 	manifest  *fileSum
 	options   *fileSum
 	temporary *fileSum
-	pinned    string // a path: see pin
+	pinned    map[string]pins // by path
+}
+
+// pins are the readers of a file that pebble does not know of.
+type pins struct {
+	count     int
 	removeDue bool
 }
 
@@ -104,8 +109,10 @@ func (c *catalogFS) Remove(path string) error {
 	if c.manifest != nil && c.manifest.name == c.PathBase(path) {
 		c.manifest = nil // pebble could not complete it
 	}
-	pinned := path == c.pinned
-	c.removeDue = c.removeDue || pinned
+	p, pinned := c.pinned[path]
+	if pinned {
+		c.pinned[path] = pins{count: p.count, removeDue: true}
+	}
 	c.mu.Unlock()
 
 	if pinned {
@@ -114,21 +121,29 @@ func (c *catalogFS) Remove(path string) error {
 	return c.FS.Remove(path)
 }
 
-// pin delays the removal of a file that Verify has open. Windows would refuse it, and pebble does
-// not try again before its next start.
+// pin delays the removal of a file that Verify or Records has open. Windows would refuse it, and
+// pebble does not try again before its next start.
 func (c *catalogFS) pin(path string) (unpin func()) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.pinned = path
+	c.addPins(path, 1)
 	return func() {
-		c.mu.Lock()
-		due := c.removeDue
-		c.pinned, c.removeDue = "", false
-		c.mu.Unlock()
-		if due {
+		if p := c.addPins(path, -1); p.count == 0 && p.removeDue {
 			_ = c.FS.Remove(path) // the next start removes what is left
 		}
 	}
+}
+
+func (c *catalogFS) addPins(path string, n int) pins {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pinned == nil {
+		c.pinned = map[string]pins{}
+	}
+	p := c.pinned[path]
+	p.count += n
+	if c.pinned[path] = p; p.count == 0 {
+		delete(c.pinned, path)
+	}
+	return p
 }
 
 // sums returns those of the files that are in use.

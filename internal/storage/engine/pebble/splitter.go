@@ -36,6 +36,12 @@ func (s *splitter) end(start []byte) (policy pebble.SpanPolicy, end []byte, err 
 	return policy, nil, nil
 }
 
+// hasFlushed reports whether a key on disk lies below the records that only memtables have.
+func (s *splitter) hasFlushed(key []byte) bool {
+	bound := s.flushed.Load()
+	return bound != nil && bytes.Compare(key, *bound) < 0
+}
+
 // add is told of each table of records that a flush has written, in order. It reports whether the
 // table has new records. Otherwise it has deletions of older ones.
 func (s *splitter) add(table bounds) (isNew bool) {

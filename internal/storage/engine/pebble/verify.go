@@ -144,13 +144,18 @@ func (e *Engine) verifyTable(f *vfs.UncachedFile) error {
 	return nil
 }
 
-// blocksOf reads the footer, the properties and the index of a table. Pebble checks these.
-func (e *Engine) blocksOf(f *vfs.UncachedFile) ([]block.Handle, error) {
+// tableReader reads the footer and the properties of a table. The reader does not close the file.
+func (e *Engine) tableReader(f vfs.File) (*sstable.Reader, error) {
 	readable, err := sstable.NewSimpleReadable(keptOpen{f})
 	if err != nil {
 		return nil, err
 	}
-	reader, err := sstable.NewReader(context.Background(), readable, e.opts.MakeReaderOptions())
+	return sstable.NewReader(context.Background(), readable, e.opts.MakeReaderOptions())
+}
+
+// blocksOf reads the footer, the properties and the index of a table. Pebble checks these.
+func (e *Engine) blocksOf(f *vfs.UncachedFile) ([]block.Handle, error) {
+	reader, err := e.tableReader(f)
 	if err != nil {
 		return nil, err
 	}

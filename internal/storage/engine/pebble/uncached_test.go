@@ -1,0 +1,244 @@
+package pebble
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
+)
+
+const podSize = 5000
+
+// readPods reads the records with the given numbers, and returns how many it has found.
+func readPods(t *testing.T, e *Engine, numbers ...int) (found int, err error) {
+	t.Helper()
+	err = e.Records(len(numbers), func(i int) []byte { return recordKey(numbers[i]) },
+		func(value []byte) bool {
+			assert.Equal(t, noisyValue(numbers[found], podSize), value, numbers[found])
+			found++
+			return true
+		})
+	return found, err
+}
+
+func requirePods(t *testing.T, e *Engine, numbers ...int) {
+	t.Helper()
+	found, err := readPods(t, e, numbers...)
+	require.NoError(t, err)
+	require.Equal(t, len(numbers), found)
+}
+
+func writePods(t *testing.T, e *Engine, from, to int) {
+	t.Helper()
+	b := e.NewBatch()
+	for i := from; i < to; i++ {
+		b.Set(engine.Key, recordKey(i), noisyValue(i, podSize))
+	}
+	require.NoError(t, e.Commit(b))
+}
+
+func everyNth(step, end int) (numbers []int) {
+	for i := 0; i < end; i += step {
+		numbers = append(numbers, i)
+	}
+	return numbers
+}
+
+// cachedBlocks counts the blocks that pebble's iterators have asked for.
+func cachedBlocks(e *Engine) int64 {
+	cache := e.db.Metrics().BlockCache
+	return cache.Hits + cache.Misses
+}
+
+func TestRecordsInTablesAreReadPastTheCache(t *testing.T) {
+	e := belowDeletions(t, 2000, podSize, 3)
+	for from := 2000; from < 2400; from += 100 { // tables that the first map lacks
+		requirePods(t, e, 0)
+		writePods(t, e, from, from+100)
+		require.NoError(t, e.Flush())
+	}
+	e.SettledSize(t)
+
+	before := cachedBlocks(e)
+	requirePods(t, e, everyNth(spread, 2400)...)
+	requirePods(t, e, 2399)
+	require.Equal(t, before, cachedBlocks(e))
+	require.Len(t, e.uncached.buffers, 1, "the next read uses the same buffers")
+	require.Empty(t, e.catalog.pinned)
+}
+
+func TestRecordsGoOnFromTheTablesIntoTheMemTable(t *testing.T) {
+	e := openVerified(t, vfstest.NewMemory()).Engine
+	writePods(t, e, 0, 50)
+	writePods(t, e, 60, 100)
+	require.NoError(t, e.Flush())
+	writePods(t, e, 100, 120)
+
+	requirePods(t, e, 3, 4, 70, 99, 100, 119)
+	tables := e.uncached.tables.Load()
+	requirePods(t, e, 110)
+	require.Same(t, tables, e.uncached.tables.Load(), "a new map would not have that record")
+
+	found, err := readPods(t, e, 3, 55, 70)
+	require.NoError(t, err)
+	require.Equal(t, 1, found, "a missing record ends the pass")
+
+	calls := 0
+	require.NoError(t, e.Records(120, recordKey, func([]byte) bool { calls++; return calls < 2 }))
+	require.Equal(t, 2, calls)
+}
+
+func TestADeletionIsNoRecord(t *testing.T) {
+	e := openVerified(t, vfstest.NewMemory()).Engine
+	writePods(t, e, 0, 10)
+	b := e.NewBatch()
+	b.Delete(engine.Key, recordKey(5))
+	require.NoError(t, e.Commit(b))
+	require.NoError(t, e.Flush())
+
+	found, err := readPods(t, e, 4, 5)
+	require.NoError(t, err)
+	require.Equal(t, 1, found)
+}
+
+func TestFrequentReadsUseTheCache(t *testing.T) {
+	e := belowDeletions(t, 100, podSize, 0)
+	for !e.cacheSizer.isWhole() {
+		e.cacheSizer.noteRead()
+	}
+	before := cachedBlocks(e)
+	requirePods(t, e, 1)
+	require.Greater(t, cachedBlocks(e), before)
+}
+
+func TestTheBuffersOfALargeRecordAreNotKept(t *testing.T) {
+	e := belowDeletions(t, 1, 2*largestKept, 0)
+	var read []byte
+	require.NoError(t, e.Records(1, recordKey, func(value []byte) bool {
+		read = value
+		return true
+	}))
+	require.Len(t, read, 2*largestKept)
+	require.Empty(t, e.uncached.buffers)
+}
+
+func TestRecordsReportADamagedBlock(t *testing.T) {
+	v := openVerified(t, vfstest.NewMemory())
+	writePods(t, v.Engine, 0, 1)
+	require.NoError(t, v.Flush())
+	requirePods(t, v.Engine, 0)
+	require.True(t, v.flip(v.file(".sst"), 100))
+
+	found, err := readPods(t, v.Engine, 0)
+	require.Zero(t, found)
+	require.ErrorAs(t, err, new(*engine.Damage))
+	require.NotNil(t, v.told.Load())
+}
+
+func TestATableIsRemovedAfterItsLastReader(t *testing.T) {
+	v := openVerified(t, vfstest.NewMemory())
+	const path = "db/obsolete"
+	require.NoError(t, vfs.WriteFile(v.fs, path, nil))
+	first, second := v.catalog.pin(path), v.catalog.pin(path)
+	require.NoError(t, v.opts.FS.Remove(path))
+	first()
+	_, err := v.fs.Stat(path)
+	require.NoError(t, err)
+	second()
+	_, err = v.fs.Stat(path)
+	require.True(t, vfs.IsNotExist(err), err)
+}
+
+func TestRecordsAreFoundWhileMergesReplaceTheirTables(t *testing.T) {
+	v := openVerified(t, vfstest.NewMemory())
+	const step, rounds = 20, 30
+	var written atomic.Int64
+	var readers sync.WaitGroup
+	for range 3 {
+		readers.Go(func() {
+			// Fewer than busyReads, or they would go through the cache.
+			for range busyReads / 4 {
+				numbers := everyNth(2*(1+rand.IntN(9)), int(written.Load()))
+				found, err := readPods(t, v.Engine, numbers...)
+				if !assert.NoError(t, err) || !assert.Equal(t, len(numbers), found) {
+					return
+				}
+				if written.Load() == step*rounds {
+					return
+				}
+			}
+		})
+	}
+	for round := range rounds {
+		writePods(t, v.Engine, round*step, (round+1)*step)
+		written.Add(step)
+		b := v.NewBatch()
+		b.Delete(engine.Key, recordKey(1+2*rand.IntN(round*step/2+1)))
+		require.NoError(t, v.Commit(b))
+		require.NoError(t, v.Defragment(t.Context()))
+	}
+	readers.Wait()
+	requirePods(t, v.Engine, everyNth(2, step*rounds)...)
+	require.Nil(t, v.told.Load(), "a file that a merge has deleted is no damage")
+}
+
+func TestTheMapFindsTheOldestTableOfAKey(t *testing.T) {
+	place := func(file, lo, hi string) tablePlace {
+		return tablePlace{bounds{[]byte(lo), []byte(hi)}, file}
+	}
+	m := tableMap{levels: [][]tablePlace{
+		{place("older", "p", "t"), place("newer", "b", "w")},
+		nil,
+		{place("low", "c", "f"), place("high", "f", "k")},
+	}}
+	for key, want := range map[string]string{"a": "", "b": "newer", "c": "low", "ez": "low",
+		"f": "high", "k": "newer", "p": "older", "t": "newer", "w": ""} {
+		file := ""
+		if found := m.find([]byte(key)); found != nil {
+			file = found.file
+		}
+		require.Equal(t, want, file, key)
+	}
+}
+
+func TestALargeMapIsReplacedOnlyAfterManyMisses(t *testing.T) {
+	m := tableMap{tables: 100 * tablesForMiss}
+	var renew []bool
+	for range 200 {
+		renew = append(renew, m.noteMiss())
+	}
+	require.Equal(t, 100, slices.Index(renew, true))
+	require.NotContains(t, renew[101:], true, "one reader makes the new map")
+}
+
+// BenchmarkRecords compares the two ways to read scattered records. It leaves out the collection of
+// the garbage in a large heap.
+func BenchmarkRecords(b *testing.B) {
+	const records = 20_000
+	e := belowDeletions(b, records, podSize, 0)
+	for _, n := range []int{1, 500} {
+		var first int
+		key := func(i int) []byte { return recordKey(first + i*records/n) }
+		use := func([]byte) bool { return true }
+		run := func(name string, read func()) {
+			b.Run(fmt.Sprint(name, " ", n), func(b *testing.B) {
+				b.ReportAllocs()
+				for b.Loop() {
+					first = rand.IntN(records / n)
+					read()
+				}
+			})
+		}
+		run("uncached", func() { require.Equal(b, n, e.recordsUncached(n, key, use)) })
+		run("iterator", func() { require.NoError(b, e.records(e.db, n, key, use)) })
+	}
+}
