@@ -140,7 +140,8 @@ func (c *catalogFS) addPins(path string, n int) pins {
 	}
 	p := c.pinned[path]
 	p.count += n
-	if c.pinned[path] = p; p.count == 0 {
+	c.pinned[path] = p
+	if p.count == 0 {
 		delete(c.pinned, path)
 	}
 	return p

@@ -27,8 +27,9 @@ func newTableMap(levels [][]pebble.SSTableInfo) *tableMap {
 	m := &tableMap{levels: make([][]tablePlace, len(levels))}
 	for level, tables := range levels {
 		for i := range tables {
+			t := &tables[i]
 			m.levels[level] = append(m.levels[level],
-				tablePlace{boundsOf(&tables[i].TableInfo), tables[i].BackingSSTNum.String() + ".sst"})
+				tablePlace{boundsOf(&t.TableInfo), t.BackingSSTNum.String() + ".sst"})
 		}
 		m.tables += len(tables)
 	}

@@ -75,7 +75,8 @@ type recordPass struct {
 }
 
 func (p *recordPass) moveTo(i int) {
-	if p.next = i; i < p.n {
+	p.next = i
+	if i < p.n {
 		p.want = appendKey(p.want[:0], engine.Key, p.key(i))
 	} else {
 		p.want = nil
@@ -145,7 +146,8 @@ func (p *recordPass) read(t *tablePlace, reader *sstable.Reader, pool *block.Buf
 			break
 		}
 		value := kv.InPlaceValue()
-		if p.largest = max(p.largest, len(value)); p.fn(value) {
+		p.largest = max(p.largest, len(value))
+		if p.fn(value) {
 			p.moveTo(p.next + 1)
 		} else {
 			p.moveTo(p.n)
