@@ -109,39 +109,48 @@ func (c *catalogFS) Remove(path string) error {
 	if c.manifest != nil && c.manifest.name == c.PathBase(path) {
 		c.manifest = nil // pebble could not complete it
 	}
-	p, pinned := c.pinned[path]
-	if pinned {
-		c.pinned[path] = pins{count: p.count, removeDue: true}
-	}
 	c.mu.Unlock()
 
-	if pinned {
+	if c.changePins(path, func(p *pins) { p.removeDue = true }).count > 0 {
 		return nil
 	}
+	return c.removeNow(path)
+}
+
+func (c *catalogFS) removeNow(path string) error {
+	defer c.changePins(path, func(p *pins) { p.removeDue = false })
 	return c.FS.Remove(path)
 }
 
 // pin delays the removal of a file that Verify or Records has open. Windows would refuse it, and
-// pebble does not try again before its next start.
-func (c *catalogFS) pin(path string) (unpin func()) {
-	c.addPins(path, 1)
-	return func() {
-		if p := c.addPins(path, -1); p.count == 0 && p.removeDue {
-			_ = c.FS.Remove(path) // the next start removes what is left
+// pebble does not try again before its next start. If the removal is due or has begun, ok is false,
+// and the caller must not open the file.
+func (c *catalogFS) pin(path string) (unpin func(), ok bool) {
+	c.changePins(path, func(p *pins) {
+		if ok = !p.removeDue; ok {
+			p.count++
 		}
+	})
+	if !ok {
+		return nil, false
 	}
+	return func() {
+		if p := c.changePins(path, func(p *pins) { p.count-- }); p.count == 0 && p.removeDue {
+			_ = c.removeNow(path) // the next start removes what is left
+		}
+	}, true
 }
 
-func (c *catalogFS) addPins(path string, n int) pins {
+func (c *catalogFS) changePins(path string, change func(*pins)) pins {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.pinned == nil {
 		c.pinned = map[string]pins{}
 	}
 	p := c.pinned[path]
-	p.count += n
+	change(&p)
 	c.pinned[path] = p
-	if p.count == 0 {
+	if p == (pins{}) {
 		delete(c.pinned, path)
 	}
 	return p

@@ -21,9 +21,10 @@ import (
 const (
 	// keptBuffers is the number of buffer pools that wait for the next read.
 	keptBuffers = 4
-	// blocksInUse is what one read holds: two of the index, and one with records in both its forms.
-	blocksInUse = 4
-	// A pool that has held a record of more than largestKept bytes is not kept.
+	// blocksInUse is the most that one read holds: two of the index, the last one with records, and
+	// the next one in both its forms.
+	blocksInUse = 5
+	// A pool with a buffer of more than largestKept bytes is not kept.
 	largestKept = 128 << 10
 )
 
@@ -50,11 +51,29 @@ func (u *uncachedReads) takeBuffers() *block.BufferPool {
 }
 
 func (u *uncachedReads) keepBuffers(pool *block.BufferPool) {
+	if largestBuffer(pool) > largestKept {
+		pool.Release()
+		return
+	}
 	select {
 	case u.buffers <- pool:
 	default:
 		pool.Release()
 	}
+}
+
+// largestBuffer takes all buffers of an idle pool, which has no other way to tell their sizes. The
+// values that were read do not tell: a small record can share its block with a large one.
+func largestBuffer(pool *block.BufferPool) (size int) {
+	var buffers [blocksInUse]block.Value
+	for i := range buffers {
+		buffers[i] = block.Alloc(0, pool)
+	}
+	for _, buffer := range buffers {
+		size = max(size, cap(buffer.BlockData()))
+		buffer.Release()
+	}
+	return size
 }
 
 func (u *uncachedReads) close() {
@@ -70,8 +89,6 @@ type recordPass struct {
 	fn   func([]byte) bool
 	next int    // the first record that fn has not got
 	want []byte // its key on disk; nil at the end
-
-	largest int // of the values so far
 }
 
 func (p *recordPass) moveTo(i int) {
@@ -87,13 +104,7 @@ func (p *recordPass) moveTo(i int) {
 // left, or n if nothing is left to do.
 func (e *Engine) recordsUncached(n int, key func(int) []byte, fn func([]byte) bool) (next int) {
 	p, pool := &recordPass{n: n, key: key, fn: fn}, e.uncached.takeBuffers()
-	defer func() {
-		if p.largest > largestKept {
-			pool.Release()
-		} else {
-			e.uncached.keepBuffers(pool)
-		}
-	}()
+	defer e.uncached.keepBuffers(pool)
 	tables, renewed := e.uncached.tables.Load(), false
 	for p.moveTo(0); p.want != nil; {
 		before := p.next
@@ -118,7 +129,11 @@ func (e *Engine) recordsUncached(n int, key func(int) []byte, fn func([]byte) bo
 // deleted the file, and the iterator will meet each other fault, too.
 func (e *Engine) readTable(t *tablePlace, pool *block.BufferPool, p *recordPass) {
 	path := e.fs.PathJoin(e.dir, t.file)
-	defer e.catalog.pin(path)()
+	unpin, ok := e.catalog.pin(path)
+	if !ok {
+		return
+	}
+	defer unpin()
 	f, err := e.catalog.Open(path)
 	if err != nil {
 		return
@@ -133,27 +148,28 @@ func (e *Engine) readTable(t *tablePlace, pool *block.BufferPool, p *recordPass)
 	}
 }
 
-func (p *recordPass) read(t *tablePlace, reader *sstable.Reader, pool *block.BufferPool) error {
+func (p *recordPass) read(
+	t *tablePlace, reader *sstable.Reader, pool *block.BufferPool,
+) (err error) {
 	it, err := reader.NewPointIter(context.Background(), sstable.IterOptions{
 		Env: sstable.ReadEnv{Block: block.ReadEnv{BufferPool: pool}}})
 	if err != nil {
 		return err
 	}
+	defer func() { err = it.Close() }() // it also returns the error of a seek
 	for p.want != nil && t.compare(p.want) == 0 {
 		kv := it.SeekGE(p.want, 0)
 		if kv == nil || !bytes.Equal(kv.K.UserKey, p.want) || !isValue(kv.Kind()) ||
 			!kv.V.IsInPlaceValue() {
 			break
 		}
-		value := kv.InPlaceValue()
-		p.largest = max(p.largest, len(value))
-		if p.fn(value) {
+		if p.fn(kv.InPlaceValue()) {
 			p.moveTo(p.next + 1)
 		} else {
 			p.moveTo(p.n)
 		}
 	}
-	return errors.Join(it.Error(), it.Close())
+	return nil
 }
 
 func isValue(kind pebble.InternalKeyKind) bool {

@@ -121,14 +121,31 @@ func TestFrequentReadsUseTheCache(t *testing.T) {
 }
 
 func TestTheBuffersOfALargeRecordAreNotKept(t *testing.T) {
-	e := belowDeletions(t, 1, 2*largestKept, 0)
-	var read []byte
-	require.NoError(t, e.Records(1, recordKey, func(value []byte) bool {
-		read = value
-		return true
-	}))
-	require.Len(t, read, 2*largestKept)
+	e := openVerified(t, vfstest.NewMemory()).Engine
+	writePods(t, e, 0, 1)
+	b := e.NewBatch()
+	b.Set(engine.Key, recordKey(1), make([]byte, 2*largestKept))
+	require.NoError(t, e.Commit(b))
+	require.NoError(t, e.Flush())
+
+	requirePods(t, e, 0) // it shares its block with the large one
 	require.Empty(t, e.uncached.buffers)
+}
+
+// The servers of the APIs go on after the panic of a call.
+func TestAPanicOfTheCallerLeavesNothingOpen(t *testing.T) {
+	e := openVerified(t, vfstest.NewMemory()).Engine
+	writePods(t, e, 0, 1)
+	require.NoError(t, e.Flush())
+	writePods(t, e, 1, 2)
+	for number := range 2 { // in a table, and in the memtable
+		require.PanicsWithValue(t, "a defect", func() {
+			_ = e.Records(1, func(int) []byte { return recordKey(number) },
+				func([]byte) bool { panic("a defect") })
+		})
+	}
+	require.Empty(t, e.catalog.pinned)
+	require.NotPanics(t, func() { require.NoError(t, e.Close()) })
 }
 
 func TestRecordsReportADamagedBlock(t *testing.T) {
@@ -148,7 +165,8 @@ func TestATableIsRemovedAfterItsLastReader(t *testing.T) {
 	v := openVerified(t, vfstest.NewMemory())
 	const path = "db/obsolete"
 	require.NoError(t, vfs.WriteFile(v.fs, path, nil))
-	first, second := v.catalog.pin(path), v.catalog.pin(path)
+	first, _ := v.catalog.pin(path)
+	second, _ := v.catalog.pin(path)
 	require.NoError(t, v.opts.FS.Remove(path))
 	first()
 	_, err := v.fs.Stat(path)
@@ -156,6 +174,72 @@ func TestATableIsRemovedAfterItsLastReader(t *testing.T) {
 	second()
 	_, err = v.fs.Stat(path)
 	require.True(t, vfs.IsNotExist(err), err)
+}
+
+// replaceTables lets a merge replace the table of the first records, and waits until pebble has
+// asked for its removal.
+func replaceTables(t *testing.T, e *Engine) {
+	t.Helper()
+	b := e.NewBatch()
+	b.Delete(engine.Key, recordKey(1))
+	require.NoError(t, e.Commit(b))
+	require.NoError(t, e.Flush())
+	require.NoError(t, e.Defragment(t.Context()))
+	e.SettledSize(t)
+}
+
+// Otherwise reads that overlap would keep the file for as long as they come.
+func TestAReplacedTableGetsNoFurtherReader(t *testing.T) {
+	v := openVerified(t, vfstest.NewMemory())
+	writePods(t, v.Engine, 0, 3)
+	require.NoError(t, v.Flush())
+	path := v.file(".sst")
+
+	require.NoError(t, v.Records(1, recordKey, func([]byte) bool {
+		replaceTables(t, v.Engine)
+		return assert.NoError(t, v.Records(1, recordKey, func([]byte) bool {
+			return assert.Equal(t, pins{count: 1, removeDue: true}, v.catalog.pinned[path])
+		}))
+	}))
+	_, err := v.fs.Stat(path)
+	require.True(t, vfs.IsNotExist(err), err)
+}
+
+// removalFS lets a test surround the removal of a file.
+type removalFS struct {
+	vfs.FS
+	around atomic.Pointer[func(path string, remove func())]
+}
+
+func (r *removalFS) Remove(path string) (err error) {
+	around := r.around.Load()
+	if around == nil {
+		return r.FS.Remove(path)
+	}
+	(*around)(path, func() { err = r.FS.Remove(path) })
+	return err
+}
+
+// Windows removes no open file, and pebble does not try again before its next start.
+func TestAReadDoesNotOpenATableDuringItsRemoval(t *testing.T) {
+	fs := &removalFS{FS: vfstest.NewMemory()}
+	v := openVerified(t, fs)
+	writePods(t, v.Engine, 0, 3)
+	require.NoError(t, v.Flush())
+	requirePods(t, v.Engine, 0)
+	table := v.file(".sst")
+
+	fs.around.Store(new(func(path string, remove func()) {
+		if path != table {
+			remove()
+			return
+		}
+		assert.NoError(t, v.Records(1, recordKey, func([]byte) bool { remove(); return true }))
+	}))
+	replaceTables(t, v.Engine)
+	_, err := fs.Stat(table)
+	require.True(t, vfs.IsNotExist(err), err)
+	require.Empty(t, v.catalog.pinned)
 }
 
 func TestRecordsAreFoundWhileMergesReplaceTheirTables(t *testing.T) {

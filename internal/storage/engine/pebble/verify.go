@@ -78,7 +78,11 @@ func (e *Engine) lastingFault(
 		return nil, err
 	}
 	defer e.leave()
-	defer e.catalog.pin(path)()
+	unpin, ok := e.catalog.pin(path)
+	if !ok {
+		return nil, nil // pebble has replaced the file
+	}
+	defer unpin()
 	try := func() error {
 		f, err := disk.Open(e.fs, path)
 		if err != nil {
