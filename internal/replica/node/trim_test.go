@@ -72,6 +72,23 @@ func TestANewLeaderKeepsEntriesForAMemberWithASlowLog(t *testing.T) {
 	require.LessOrEqual(t, c.lead.node.keptBytes, 1000)
 }
 
+// A member may not answer while it installs a snapshot.
+func TestALeaderKeepsEntriesForASilentMemberThatGetsASnapshot(t *testing.T) {
+	c := newSparing(t)
+	c.leave()
+	for range 7 {
+		c.writeLarge(100)
+	}
+	c.connect()
+	require.Len(t, c.lead.snapshots, 1)
+
+	c.cut[3] = true
+	c.run(2 * c.lead.node.electionTimeout())
+	require.False(t, c.lead.node.Answers(3))
+	c.writeLarge(100)
+	require.GreaterOrEqual(t, c.lead.node.keptBytes, 100*100)
+}
+
 func TestRecentEntriesComeFromTheDisk(t *testing.T) {
 	for _, newLeader := range []bool{false, true} {
 		c := newSparing(t)

@@ -34,4 +34,9 @@ func TestSmallMemTablesLetAsMuchWaitForTheDisk(t *testing.T) {
 	opts := pebbleOptions(nil, Options{}.withDefaults(), nil)
 	require.EqualValues(t, maxPiece, opts.MemTableSize)
 	require.Equal(t, memTables*defaultMemTableSize, maxPiece*opts.MemTableStopWritesThreshold)
+
+	whole := pebbleOptions(nil, Options{MemTableSize: maxPiece}, nil)
+	const pieces = defaultMemTableSize / maxPiece
+	require.Equal(t, pieces*whole.L0CompactionThreshold, opts.L0CompactionThreshold)
+	require.Equal(t, pieces*whole.L0StopWritesThreshold, opts.L0StopWritesThreshold)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const podSize = 5000
@@ -74,6 +75,9 @@ func TestRecordsInTablesAreReadPastTheCache(t *testing.T) {
 	require.Equal(t, before, cachedBlocks(e))
 	require.Len(t, e.uncached.buffers, 1, "the next read uses the same buffers")
 	require.Empty(t, e.catalog.pinned)
+
+	require.NoError(t, e.Close())
+	require.Empty(t, e.uncached.buffers, "with cgo, no collection frees them")
 }
 
 func TestRecordsGoOnFromTheTablesIntoTheMemTable(t *testing.T) {
@@ -108,6 +112,17 @@ func TestADeletionIsNoRecord(t *testing.T) {
 	found, err := readPods(t, e, 4, 5)
 	require.NoError(t, err)
 	require.Equal(t, 1, found)
+}
+
+func TestARecordAboveADeletionIsReadPastTheCache(t *testing.T) {
+	e := openVerified(t, vfstest.NewMemory()).Engine
+	b := e.NewBatch()
+	b.Delete(engine.Key, recordKey(0))
+	require.NoError(t, e.Commit(b))
+	writePods(t, e, 0, 1)
+	require.NoError(t, e.Flush())
+
+	require.Equal(t, 1, e.recordsUncached(1, recordKey, func([]byte) bool { return true }))
 }
 
 func TestFrequentReadsUseTheCache(t *testing.T) {
@@ -155,6 +170,10 @@ func TestRecordsReportADamagedBlock(t *testing.T) {
 	requirePods(t, v.Engine, 0)
 	require.True(t, v.flip(v.file(".sst"), 100))
 
+	require.Zero(t, v.recordsUncached(1, recordKey, nil))
+	_, known := v.badBlocks.known.Load(blockPlace{v.file(".sst"), 0})
+	require.True(t, known, "the iterator must not search the block for a flipped bit again")
+
 	found, err := readPods(t, v.Engine, 0)
 	require.Zero(t, found)
 	require.ErrorAs(t, err, new(*engine.Damage))
@@ -174,10 +193,10 @@ func TestATableIsRemovedAfterItsLastReader(t *testing.T) {
 	second()
 	_, err = v.fs.Stat(path)
 	require.True(t, vfs.IsNotExist(err), err)
+	require.Empty(t, v.catalog.pinned)
 }
 
-// replaceTables lets a merge replace the table of the first records, and waits until pebble has
-// asked for its removal.
+// replaceTables lets a merge replace the table of the first records. Pebble removes it later.
 func replaceTables(t *testing.T, e *Engine) {
 	t.Helper()
 	b := e.NewBatch()
@@ -185,8 +204,9 @@ func replaceTables(t *testing.T, e *Engine) {
 	require.NoError(t, e.Commit(b))
 	require.NoError(t, e.Flush())
 	require.NoError(t, e.Defragment(t.Context()))
-	e.SettledSize(t)
 }
+
+func pinsOf(e *Engine, path string) pins { return e.catalog.changePins(path, func(*pins) {}) }
 
 // Otherwise reads that overlap would keep the file for as long as they come.
 func TestAReplacedTableGetsNoFurtherReader(t *testing.T) {
@@ -197,8 +217,9 @@ func TestAReplacedTableGetsNoFurtherReader(t *testing.T) {
 
 	require.NoError(t, v.Records(1, recordKey, func([]byte) bool {
 		replaceTables(t, v.Engine)
+		testtime.Until(t, "the removal", func() bool { return pinsOf(v.Engine, path).removeDue })
 		return assert.NoError(t, v.Records(1, recordKey, func([]byte) bool {
-			return assert.Equal(t, pins{count: 1, removeDue: true}, v.catalog.pinned[path])
+			return assert.Equal(t, 1, pinsOf(v.Engine, path).count)
 		}))
 	}))
 	_, err := v.fs.Stat(path)
@@ -229,17 +250,19 @@ func TestAReadDoesNotOpenATableDuringItsRemoval(t *testing.T) {
 	requirePods(t, v.Engine, 0)
 	table := v.file(".sst")
 
+	var tried atomic.Bool
 	fs.around.Store(new(func(path string, remove func()) {
 		if path != table {
 			remove()
 			return
 		}
 		assert.NoError(t, v.Records(1, recordKey, func([]byte) bool { remove(); return true }))
+		tried.Store(true)
 	}))
 	replaceTables(t, v.Engine)
+	testtime.Until(t, "the removal", tried.Load)
 	_, err := fs.Stat(table)
 	require.True(t, vfs.IsNotExist(err), err)
-	require.Empty(t, v.catalog.pinned)
 }
 
 func TestRecordsAreFoundWhileMergesReplaceTheirTables(t *testing.T) {
