@@ -55,7 +55,7 @@ func TestAnInterruptReachesAllProcessesOfTheCommand(t *testing.T) {
 		wait`, "sh", file)
 	out.await(t, "up\n")
 	interrupt()
-	require.Equal(t, 1, done())
+	require.Equal(t, 255, done(), "a signal has ended the command")
 	child, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.Equal(t, "up\nended\n", string(child))

@@ -273,7 +273,7 @@ func TestRecoverAmongVolumes(t *testing.T) {
 			m.cairn("ctl", "--endpoints", m.URL(), "member", "add", "lost", "--peer-urls",
 				lost.PeerURL())
 			require.Contains(t, m.cairn("recover", "--initial-advertise-peer-urls", m.PeerURL(),
-				"--yes"), "leads the cluster")
+				"--data-dir", m.Dir, "--yes"), "leads the cluster")
 			m.Stop()
 			require.Empty(t, m.strays())
 			m.anew()
