@@ -5,6 +5,7 @@ package autopilot
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -31,14 +32,14 @@ type recoverStep struct {
 	arrives      bool // the member gets it, but the command no response
 }
 
-// interruptRecover runs the command through a proxy, and sends it a signal at a step.
-func interruptRecover(t *testing.T, m *member, at recoverStep, sig syscall.Signal) {
+// interruptRecover runs the command through a proxy at front, and sends it a signal at a step.
+func interruptRecover(t *testing.T, m *member, front string, at recoverStep, sig syscall.Signal) {
 	t.Helper()
 	target, err := url.Parse(m.PeerURL())
 	require.NoError(t, err)
 	forward, reached := httputil.NewSingleHostReverseProxy(target), make(chan struct{}, 1)
 	var begun atomic.Bool // before that, a question for the presence belongs to the survey
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	intercept := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost && r.URL.Path == peer.PathRecover {
 			begun.Store(true)
 		}
@@ -56,11 +57,15 @@ func interruptRecover(t *testing.T, m *member, at recoverStep, sig syscall.Signa
 		}
 		_, _ = io.Copy(io.Discard, r.Body)
 		<-r.Context().Done()
-	}))
+	})
+	listener, err := net.Listen("tcp", front)
+	require.NoError(t, err)
+	proxy := &httptest.Server{Listener: listener, Config: &http.Server{Handler: intercept}}
+	proxy.Start()
 	defer proxy.Close()
 	var out process.Output
 	cmd := exec.CommandContext(t.Context(), process.Binary, "recover", "--yes",
-		"--initial-advertise-peer-urls", proxy.URL)
+		"--initial-advertise-peer-urls", proxy.URL, "--data-dir", m.Dir)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	require.NoError(t, cmd.Start())
 	ended := make(chan error, 1)
@@ -100,6 +105,10 @@ func TestAnInterruptedRecoveryIsRepeated(t *testing.T) {
 			t.Parallel()
 			f := &fleet{t: t, Group: *process.NewGroup(t, 2)}
 			a, b := f.Members[0], f.Members[1]
+			// A member obeys only requests that were signed for one of its own URLs.
+			front := process.NewMember(t, "front") // it never starts, and only has an address
+			a.Stop()
+			a.Start("--initial-advertise-peer-urls", a.PeerURL()+","+front.PeerURL())
 			_, err := f.Connect(a).Put(testtime.Context(t), "first", "1")
 			require.NoError(t, err)
 			for _, round := range []struct {
@@ -115,7 +124,7 @@ func TestAnInterruptedRecoveryIsRepeated(t *testing.T) {
 				require.NoError(t, os.RemoveAll(b.Dir))
 				f.await("a removes b", func() string { out, _ := recoverAt(a); return out })
 				for _, step := range round.steps {
-					interruptRecover(t, a, step, sig)
+					interruptRecover(t, a, front.Peer, step, sig)
 				}
 				var out string
 				f.await("cairn member add", func() string { // it fails while the member restarts

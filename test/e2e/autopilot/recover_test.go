@@ -15,7 +15,8 @@ import (
 // recoverAt runs "cairn recover" with the options of a member.
 func recoverAt(m *member, more ...string) (string, error) {
 	out, err := exec.Command(process.Binary, slices.Concat([]string{"recover",
-		"--initial-advertise-peer-urls", m.PeerURL()}, m.Flags, more)...).CombinedOutput()
+		"--initial-advertise-peer-urls", m.PeerURL(), "--data-dir", m.Dir}, m.Flags,
+		more)...).CombinedOutput()
 	return string(out), err
 }
 
