@@ -256,7 +256,7 @@ kubernetes() {
 	eventually quietly kubectl run second --image none
 	kubectl get pod first second
 	# The API server checks the objects. No pod starts, so Helm must not wait for the job of a hook.
-	for command in 'helm install my' 'helm upgrade my'; do
+	for command in 'helm install my' replicaCount=5; do
 		printed helm "$command" | sed -n '/^helm/s/$/ --no-hooks/p' | bash -ex
 	done
 	helm get hooks my | kubectl create --dry-run=server -f -
