@@ -68,11 +68,12 @@ for K in "$K1" "$K2" "$K3"; do
 	want 401 .errorCode 110
 done
 
-step "and in v3"
+step "and in v3, whose first users only the administrator of v2 can add"
+[[ $(ctl client user add eve:pw 2>&1) == *"add --user root"* ]] || fail "anybody can add a user of v3"
 for line in "user add root:pw" "user grant-role root root" "user add ann --no-password" "role add app" "role grant-permission app readwrite app/ --prefix" \
 	"user grant-role ann app" "auth enable"; do
 	# shellcheck disable=SC2086
-	ctl client $line >/dev/null || fail "$line"
+	ctl client --user root:pw $line >/dev/null || fail "$line"
 done
 same "$(ctl ann put app/x 3)" OK
 [[ $(ctl ann put other 3 2>&1) == *"permission denied"* ]] || fail "ann can write every key"
