@@ -86,7 +86,8 @@ func undoObjectFromBackup(ctx context.Context, a *site) (report.Sample, error) {
 	if err != nil {
 		return nil, err
 	}
-	sample, err := a.runOnBackup(ctx, file, target, "kube", "undo", "cm/settings-1", "-n", "shop")
+	sample, err := a.runOnBackup(ctx, file, target, "kube", "undo", "cm/settings-1", "-n", "shop",
+		"--foreign-backup") // the target is another cluster, and has a key of its own
 	if err != nil {
 		return nil, err
 	}

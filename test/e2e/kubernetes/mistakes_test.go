@@ -112,7 +112,7 @@ func (s *site) undoMistakes(sources []pastSource) {
 	s.shell(createShop)
 	s.Await("the shop", s.shopRuns)
 	s.shell("cairn snapshot save ~/snapshot.db\n" + deliberateChanges)
-	want := s.inventory()
+	want, secretIsNew := s.inventory(), false
 	for _, i := range random.Perm(2 * len(victims)) {
 		victim, deletes := victims[i/2], i%2 == 0
 		kinds := strings.Fields(victim.kinds)
@@ -128,9 +128,17 @@ func (s *site) undoMistakes(sources []pastSource) {
 			s.compact()
 		}
 		line := "kubectl cairn undo " + object + source.flags
-		if random.IntN(2) == 0 && !strings.Contains(source.flags, "--backup") {
+		fromBackup := strings.Contains(source.flags, "--backup")
+		if random.IntN(2) == 0 && !fromBackup {
 			line = s.adviceOf("cairn kube history " + object + source.flags)
 		}
+		// Encryption hides the UID, so a Secret from an earlier undo counts as another object.
+		isSecret := strings.HasPrefix(object, "secret")
+		if isSecret && s.encrypted && secretIsNew && fromBackup && !deletes {
+			require.Contains(s.t, s.shell(line), "(--changed resets them)")
+			line += " --changed"
+		}
+		secretIsNew = secretIsNew || deletes && (isSecret || victim.name == "shop")
 		line = s.adviceOf(line)
 		// Only this deletion takes owners with it whose objects must come back.
 		require.Equal(s.t, deletes && victim.name == "shop",
