@@ -138,7 +138,7 @@ func (s *site) undoMistakes(sources []pastSource) {
 			require.Contains(s.t, s.shell(line), "(--changed resets them)")
 			line += " --changed"
 		}
-		secretIsNew = secretIsNew || deletes && (isSecret || victim.name == "shop")
+		secretIsNew = secretIsNew || (deletes && (isSecret || victim.name == "shop"))
 		line = s.adviceOf(line)
 		// Only this deletion takes owners with it whose objects must come back.
 		require.Equal(s.t, deletes && victim.name == "shop",
