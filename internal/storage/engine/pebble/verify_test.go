@@ -196,7 +196,7 @@ func TestAFileThatVerifyHasOpenIsRemovedLater(t *testing.T) {
 func (v *verifiedEngine) verifyWhileReplacing(path string, replace func()) error {
 	replaced := false
 	err := v.Verify(vfs.NewUncachedReader(v.t.Context(), func() diskqueue.Debt {
-		if v.catalog.pinned[path].count > 0 && !replaced { // only this goroutine changes pinned
+		if v.catalog.changePins(path, func(*pins) {}).count > 0 && !replaced {
 			replaced = true
 			replace()
 			require.True(v.t, v.flip(path, 10))
