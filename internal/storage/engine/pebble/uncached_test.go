@@ -270,11 +270,11 @@ func TestRecordsAreFoundWhileMergesReplaceTheirTables(t *testing.T) {
 	const step, rounds = 20, 30
 	var written atomic.Int64
 	var readers sync.WaitGroup
-	for range 3 {
+	for reader := range 3 {
 		readers.Go(func() {
 			// Fewer than busyReads, or they would go through the cache.
-			for range busyReads / 4 {
-				numbers := everyNth(2*(1+rand.IntN(9)), int(written.Load()))
+			for read := range busyReads / 4 {
+				numbers := everyNth(2*(1+(reader+read)%9), int(written.Load()))
 				found, err := readPods(t, v.Engine, numbers...)
 				if !assert.NoError(t, err) || !assert.Equal(t, len(numbers), found) {
 					return
@@ -289,7 +289,7 @@ func TestRecordsAreFoundWhileMergesReplaceTheirTables(t *testing.T) {
 		writePods(t, v.Engine, round*step, (round+1)*step)
 		written.Add(step)
 		b := v.NewBatch()
-		b.Delete(engine.Key, recordKey(1+2*rand.IntN(round*step/2+1)))
+		b.Delete(engine.Key, recordKey(1+2*(round*step/4)))
 		require.NoError(t, v.Commit(b))
 		require.NoError(t, v.Defragment(t.Context()))
 	}
