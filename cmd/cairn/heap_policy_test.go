@@ -40,8 +40,8 @@ func TestTheHeadroomFollowsTheCostOfCollections(t *testing.T) {
 		live, scanned, rate int64 // MiB
 		want                int
 	}{
-		"an empty member":              {2, 1, 0, 100},
-		"a small heap at rest":         {32, 4, 0, 13},
+		"an empty member":              {2, 1, 0, 400},
+		"a small heap at rest":         {32, 4, 0, 50},
 		"a small heap at a full load":  {32, 4, 400, 250},
 		"a middle heap at a full load": {100, 8, 400, 100},
 		"a small heap at a usual load": {44, 8, 10, 136}, // collections are 6 s apart
@@ -104,6 +104,22 @@ func TestTheHeadroomOfRareCollectionsIsNotReturned(t *testing.T) {
 	h.run(time.Minute, 1, 0)
 	h.facts.resident += h.facts.live * int64(h.plan.percent) / 100
 	h.run(time.Minute, 1, 0)
+	require.Zero(t, h.releases)
+	h.run(time.Minute, 0, 0)
+	require.Equal(t, 1, h.releases, "at rest")
+}
+
+func TestALightLoadKeepsRoomForAList(t *testing.T) {
+	h := newPlannedHeap(40, 8)
+	for range 240 { // Kubernetes with 100 nodes allocates 400 KiB in a second
+		h.facts.allocated += 200 << 10
+		h.run(tuneInterval, 0, 0)
+		room := h.facts.live * int64(h.plan.percent) / 100
+		require.GreaterOrEqual(t, room, int64(15*mib))
+		if h.facts.at == time.Minute {
+			h.facts.resident += room
+		}
+	}
 	require.Zero(t, h.releases)
 	h.run(time.Minute, 0, 0)
 	require.Equal(t, 1, h.releases, "at rest")
