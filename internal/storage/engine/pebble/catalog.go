@@ -27,6 +27,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // damaged record of the manifest for its end.
 type catalogFS struct {
 	vfs.FS
+	idle idleTables
 
 	mu        sync.Mutex
 	manifest  *fileSum
@@ -119,6 +120,7 @@ func (c *catalogFS) Remove(path string) error {
 
 func (c *catalogFS) removeNow(path string) error {
 	defer c.changePins(path, func(p *pins) { p.removeDue = false })
+	c.idle.closeFile(path)
 	return c.FS.Remove(path)
 }
 

@@ -134,18 +134,39 @@ func (e *Engine) readTable(t *tablePlace, pool *block.BufferPool, p *recordPass)
 		return
 	}
 	defer unpin()
-	f, err := e.catalog.Open(path)
+	table, err := e.openTable(path)
 	if err != nil {
 		return
 	}
-	defer func() { _ = f.Close() }() // nothing was written
-	reader, err := e.tableReader(f)
-	if err == nil {
-		err = errors.Join(p.read(t, reader, pool), reader.Close())
-	}
-	if err != nil {
+	sound := false
+	defer func() { // also after a panic of the caller
+		if sound {
+			e.catalog.idle.keep(table)
+		} else {
+			table.close()
+		}
+	}()
+	err = p.read(t, table.reader, pool)
+	if sound = err == nil; !sound {
 		e.badBlocks.add(&pebble.DataCorruptionInfo{Path: path, Details: err})
 	}
+}
+
+// openTable returns a reader for a file that the caller has pinned.
+func (e *Engine) openTable(path string) (*openTable, error) {
+	if table := e.catalog.idle.take(path); table != nil {
+		return table, nil
+	}
+	f, err := e.catalog.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	reader, err := e.tableReader(f)
+	if err != nil {
+		e.badBlocks.add(&pebble.DataCorruptionInfo{Path: path, Details: err})
+		return nil, errors.Join(err, f.Close())
+	}
+	return &openTable{path, f, reader}, nil
 }
 
 func (p *recordPass) read(

@@ -1,0 +1,93 @@
+package pebble
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
+	"github.com/cairn-kv/cairn/test/testtime"
+)
+
+func countOpenFiles(e *Engine) (n int) {
+	for range e.files.all.Range {
+		n++
+	}
+	return n
+}
+
+func TestATableStaysOpenForTheNextRead(t *testing.T) {
+	e := openVerified(t, vfstest.NewMemory()).Engine
+	writePods(t, e, 0, 20)
+	require.NoError(t, e.Flush())
+
+	requirePods(t, e, 3)
+	require.Len(t, e.catalog.idle.tables, 1)
+	first := e.catalog.idle.tables[0]
+	requirePods(t, e, 15)
+	require.Len(t, e.catalog.idle.tables, 1)
+	require.Same(t, first, e.catalog.idle.tables[0])
+
+	require.NoError(t, e.Close())
+	require.Empty(t, e.catalog.idle.tables)
+}
+
+func TestOnlyTheLastUsedTablesStayOpen(t *testing.T) {
+	e := openVerified(t, vfstest.NewMemory()).Engine
+	e.catalog.idle.most = 2
+	for i := range 3 {
+		writePods(t, e, i, i+1)
+		require.NoError(t, e.Flush())
+	}
+	e.SettledSize(t)
+	requirePods(t, e, 0, 1)
+	require.Len(t, e.catalog.idle.tables, 2)
+	open, first := countOpenFiles(e), e.catalog.idle.tables[0]
+
+	requirePods(t, e, 0)
+	requirePods(t, e, 2)
+	require.Len(t, e.catalog.idle.tables, 2)
+	require.Same(t, first, e.catalog.idle.tables[0])
+	require.Equal(t, open, countOpenFiles(e))
+}
+
+// Windows removes no open file, and other systems would keep its space.
+func TestTheRemovalOfAFileClosesItsIdleTables(t *testing.T) {
+	fs := &removalFS{FS: vfstest.NewMemory()}
+	v := openVerified(t, fs)
+	writePods(t, v.Engine, 0, 3)
+	require.NoError(t, v.Flush())
+	table := v.file(".sst")
+	require.NoError(t, v.Records(1, recordKey, func([]byte) bool {
+		requirePods(t, v.Engine, 0) // two reads at once leave two tables
+		return true
+	}))
+	require.Len(t, v.catalog.idle.tables, 2)
+	idle := append([]*openTable(nil), v.catalog.idle.tables...)
+
+	fs.around.Store(new(func(path string, remove func()) {
+		if path == table {
+			for _, closed := range idle {
+				_, err := closed.file.ReadAt(make([]byte, 1), 0)
+				assert.Error(t, err)
+			}
+		}
+		remove()
+	}))
+	replaceTables(t, v.Engine)
+	testtime.Until(t, "the removal", func() bool {
+		_, err := fs.Stat(table)
+		return vfs.IsNotExist(err)
+	})
+	require.Nil(t, v.catalog.idle.take(table))
+}
+
+func TestIdleTablesCountAsOpenFiles(t *testing.T) {
+	for _, files := range []int{10, 64, 1024, 16_384} {
+		o := Options{OpenFiles: files}.withDefaults()
+		require.Equal(t, files, pebbleOptions(nil, o, nil).MaxOpenFiles+o.idleFiles())
+		require.LessOrEqual(t, o.idleFiles(), mostIdleFiles)
+	}
+}
