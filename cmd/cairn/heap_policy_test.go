@@ -44,10 +44,10 @@ func TestTheHeadroomFollowsTheCostOfCollections(t *testing.T) {
 		"a small heap at rest":         {32, 4, 0, 50},
 		"a small heap at a full load":  {32, 4, 400, 250},
 		"a middle heap at a full load": {100, 8, 400, 100},
-		"a small heap at a usual load": {44, 8, 10, 136}, // collections are 6 s apart
+		"a small heap at a usual load": {44, 8, 8, 145}, // collections are 8 s apart
 		"a large heap at rest":         {10_000, 100, 0, 10},
 		"a large heap at a full load":  {10_000, 100, 100, 20},
-		"records at an ordinary load":  {256, 8, 15, 35},
+		"records at an ordinary load":  {256, 8, 15, 47},
 		"records at a full load":       {256, 8, 100, 50},
 		"pointers at an ordinary load": {256, 100, 16, 50},
 	} {
@@ -60,11 +60,11 @@ func TestTheHeadroomFollowsTheCostOfCollections(t *testing.T) {
 func TestTheHeadroomFollowsTheLoadUpAndDown(t *testing.T) {
 	h := newPlannedHeap(40, 8)
 	h.run(time.Minute, 5, 0)
-	require.Equal(t, 75, h.plan.percent)
+	require.Equal(t, 100, h.plan.percent)
 	h.run(tuneInterval, 200, 0)
 	require.Equal(t, 200, h.plan.percent, "a burst")
 	h.run(15*time.Second, 5, 0)
-	require.Equal(t, 75, h.plan.percent)
+	require.Equal(t, 100, h.plan.percent)
 	require.Equal(t, h.plan.load, h.plan.next(h.facts).load, "no time has passed")
 }
 
@@ -72,7 +72,7 @@ func TestUpkeepIsNoLoad(t *testing.T) {
 	h := newPlannedHeap(40, 8)
 	h.run(time.Minute, 5, 0)
 	h.run(time.Minute, 5, 100)
-	require.Equal(t, 75, h.plan.percent, "neither more room nor less")
+	require.Equal(t, 100, h.plan.percent, "neither more room nor less")
 	h.run(time.Second, 200, 100)
 	require.Equal(t, 200, h.plan.percent, "a burst during the upkeep")
 }
@@ -100,7 +100,7 @@ func TestMemoryThatTheLoadDoesNotNeedIsReturned(t *testing.T) {
 }
 
 func TestTheHeadroomOfRareCollectionsIsNotReturned(t *testing.T) {
-	h := newPlannedHeap(40, 28) // thousands of connections
+	h := newPlannedHeap(1000, 150) // very many connections
 	h.run(time.Minute, 1, 0)
 	h.facts.resident += h.facts.live * int64(h.plan.percent) / 100
 	h.run(time.Minute, 1, 0)
