@@ -22,9 +22,8 @@ func (t *openTable) close() { _ = errors.Join(t.reader.Close(), t.file.Close()) 
 // idleTables keeps tables open between two reads. To open one takes longer than to read a record.
 // An idle table has no pin, so it does not delay the removal of its file: that closes it.
 type idleTables struct {
-	most int
-
 	mu     slowlock.Mutex
+	most   int
 	tables []*openTable // the longest idle one first
 }
 
@@ -59,11 +58,12 @@ func (d *idleTables) closeFile(path string) {
 	}
 }
 
+// closeAll also lets keep close each later table: after a final failure, reads can outlast Close.
 func (d *idleTables) closeAll() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, t := range d.tables {
 		t.close()
 	}
-	d.tables = nil
+	d.tables, d.most = nil, 0
 }

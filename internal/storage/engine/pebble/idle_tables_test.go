@@ -1,6 +1,7 @@
 package pebble
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -90,4 +91,20 @@ func TestIdleTablesCountAsOpenFiles(t *testing.T) {
 		require.Equal(t, files, pebbleOptions(nil, o, nil).MaxOpenFiles+o.idleFiles())
 		require.LessOrEqual(t, o.idleFiles(), mostIdleFiles)
 	}
+}
+
+// After a final failure, Close does not wait for reads. A member then starts again in its process.
+func TestAReadThatOutlastsCloseLeavesNothingOpen(t *testing.T) {
+	e := openVerified(t, vfstest.NewMemory()).Engine
+	writePods(t, e, 0, 20)
+	require.NoError(t, e.Flush())
+	requirePods(t, e, 0)
+	e.fail.note(errors.New("broken"), true)
+
+	key := func(i int) []byte { return recordKey(19 * i) } // in two blocks
+	require.NoError(t, e.Records(2, key, func([]byte) bool {
+		_ = e.Close() // it reports the failure
+		return true
+	}))
+	require.Zero(t, countOpenFiles(e))
 }
