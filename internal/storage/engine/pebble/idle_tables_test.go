@@ -108,3 +108,43 @@ func TestAReadThatOutlastsCloseLeavesNothingOpen(t *testing.T) {
 	}))
 	require.Zero(t, countOpenFiles(e))
 }
+
+// The fault may be that of the open file, so the next read must open it anew.
+func TestATableIsClosedAfterAnUnsoundRead(t *testing.T) {
+	v := openVerified(t, vfstest.NewMemory())
+	writePods(t, v.Engine, 0, 1)
+	require.NoError(t, v.Flush())
+	v.SettledSize(t)
+	open := countOpenFiles(v.Engine)
+
+	requirePods(t, v.Engine, 0)
+	require.Panics(t, func() {
+		v.recordsUncached(1, recordKey, func([]byte) bool { panic("a defect") })
+	})
+	require.Equal(t, open, countOpenFiles(v.Engine), "after a panic")
+
+	requirePods(t, v.Engine, 0)
+	require.True(t, v.flip(v.file(".sst"), 100))
+	require.Zero(t, v.recordsUncached(1, recordKey, nil))
+	require.Equal(t, open, countOpenFiles(v.Engine), "after damage")
+}
+
+func TestATableWithUnsoundPropertiesIsClosedAndRemembered(t *testing.T) {
+	v := openVerified(t, vfstest.NewMemory())
+	writePods(t, v.Engine, 0, 1)
+	require.NoError(t, v.Flush())
+	v.SettledSize(t)
+	open, path := countOpenFiles(v.Engine), v.file(".sst")
+	table, err := v.openTable(path)
+	require.NoError(t, err)
+	layout, err := table.reader.Layout()
+	table.close()
+	require.NoError(t, err)
+	properties := int64(layout.Properties.Offset)
+	require.True(t, v.flip(path, properties))
+
+	require.Zero(t, v.recordsUncached(1, recordKey, nil))
+	require.Equal(t, open, countOpenFiles(v.Engine))
+	_, known := v.badBlocks.known.Load(blockPlace{path, properties})
+	require.True(t, known, "the iterator must not search the block for a flipped bit again")
+}
