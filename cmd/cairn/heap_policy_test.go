@@ -125,6 +125,33 @@ func TestALightLoadKeepsRoomForAList(t *testing.T) {
 	require.Equal(t, 1, h.releases, "at rest")
 }
 
+func TestAShortExcessIsNotReturned(t *testing.T) {
+	h := newPlannedHeap(40, 8)
+	h.facts.resident = 130 * mib
+	h.run(time.Second, 0, 0)
+	h.run(time.Second, 200, 0)
+	require.Zero(t, h.releases, "the load came back")
+	h.run(time.Minute, 0, 0)
+	require.Equal(t, 1, h.releases, "at rest")
+}
+
+func TestASmallExcessIsNotWorthACollection(t *testing.T) {
+	for name, c := range map[string]struct {
+		live, excess int64
+		releases     int
+	}{
+		"little in a small heap": {4 * mib, mib / 2, 0},
+		"more in a small heap":   {4 * mib, 2 * mib, 1},
+		"little in a large heap": {1600 * mib, 90 * mib, 0},
+		"more in a large heap":   {1600 * mib, 110 * mib, 1},
+	} {
+		h := newPlannedHeap(c.live/mib, 1)
+		h.facts.resident += c.excess
+		h.run(time.Minute, 0, 0)
+		require.Equal(t, c.releases, h.releases, name)
+	}
+}
+
 func TestAShortPeakDoesNotRaiseTheSoftLimit(t *testing.T) {
 	h := newPlannedHeap(40, 8)
 	h.facts.limit = 250 * mib
