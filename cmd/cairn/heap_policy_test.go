@@ -14,6 +14,7 @@ type plannedHeap struct {
 	facts    heapFacts
 	plan     heapPlan
 	releases int
+	stuck    int64 // free bytes that the system cannot take back
 }
 
 func newPlannedHeap(liveMiB, scannedMiB int64) *plannedHeap {
@@ -30,7 +31,7 @@ func (h *plannedHeap) run(d time.Duration, clients, upkeep int64) {
 		f.upkeep += upkeep * mib / 2
 		h.plan = h.plan.next(*f)
 		if h.plan.release {
-			h.releases, f.resident = h.releases+1, f.live
+			h.releases, f.resident = h.releases+1, f.live+h.stuck
 		}
 	}
 }
@@ -150,6 +151,19 @@ func TestASmallExcessIsNotWorthACollection(t *testing.T) {
 		h.run(time.Minute, 0, 0)
 		require.Equal(t, c.releases, h.releases, name)
 	}
+}
+
+func TestAReleaseThatFreesNothingBecomesRare(t *testing.T) {
+	h := newPlannedHeap(40, 8)
+	h.stuck, h.facts.resident = 10*mib, 50*mib
+	h.run(time.Hour, 0, 0)
+	require.InDelta(t, 24, h.releases, 2, "about every three minutes")
+
+	h.stuck, h.facts.resident, h.releases = 0, 40*mib, 0
+	h.run(time.Second, 0, 0)
+	h.facts.resident = 130 * mib
+	h.run(3*time.Second, 0, 0)
+	require.Equal(t, 1, h.releases, "a new excess does not wait so long")
 }
 
 func TestAShortPeakDoesNotRaiseTheSoftLimit(t *testing.T) {
