@@ -147,7 +147,8 @@ func (e *Engine) readTable(t *tablePlace, pool *block.BufferPool, p *recordPass)
 		}
 	}()
 	err = p.read(t, table.reader, pool)
-	if sound = err == nil; !sound {
+	sound = err == nil
+	if !sound {
 		e.badBlocks.add(&pebble.DataCorruptionInfo{Path: path, Details: err})
 	}
 }
