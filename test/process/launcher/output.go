@@ -13,6 +13,8 @@ import (
 
 // Output collects what a process prints.
 type Output struct {
+	catchUp func() // if not nil, takes what the process has printed since the last read
+
 	mu sync.Mutex
 	b  bytes.Buffer
 }
@@ -24,6 +26,9 @@ func (o *Output) Write(p []byte) (int, error) {
 }
 
 func (o *Output) String() string {
+	if o.catchUp != nil {
+		o.catchUp()
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.b.String()

@@ -42,9 +42,9 @@ func (s *Server) Run(cmd *exec.Cmd) error {
 			s.Process, err = child.StartLogged(cmd, s.Log)
 			return err
 		}
-		s.Out = &Output{}
-		cmd.Stdout, cmd.Stderr = s.Out, s.Out
-		s.Process, err = child.Start(cmd)
+		out := &Output{}
+		s.Process, err = out.start(cmd)
+		s.Out = out
 		return err
 	})
 }
