@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -277,6 +278,7 @@ func TestAttacksLeaveNoTrace(t *testing.T) {
 	require.NoError(t, err)
 	_, err = h.root.Put(ctx, "leased", "x", clientv3.WithLease(lease.ID))
 	require.NoError(t, err)
+	h.restartAndAwaitOwnEntry(t)
 	eve := h.as(t, "eve", "eve-pw")
 	_, err = eve.Put(ctx, "eve/x", "1")
 	require.NoError(t, err)
@@ -331,6 +333,25 @@ func TestAttacksLeaveNoTrace(t *testing.T) {
 	require.Empty(t, alarms.Alarms)
 	_, err = eve.Put(ctx, "eve/x", "2")
 	require.NoError(t, err)
+}
+
+// restartAndAwaitOwnEntry waits for the entry with which a member asks who renews the leases. It
+// comes once, within a second of a start, and only if the member has users and leases by then.
+func (h *house) restartAndAwaitOwnEntry(t *testing.T) {
+	t.Helper()
+	logs, err := filepath.Glob(filepath.Join(h.Dir, "member/wal/*.wal"))
+	require.NoError(t, err)
+	require.Len(t, logs, 1)
+	asked := func() int {
+		log, err := os.ReadFile(logs[0])
+		require.NoError(t, err)
+		return bytes.Count(log, []byte(wire.RenewersPrefix))
+	}
+	h.Stop()
+	before := asked()
+	h.Start()
+	testtime.Until(t, "the member's own entry", func() bool { return asked() > before })
+	h.root = h.as(t, "root", "root-pw")
 }
 
 // TestAttacksOnRates: the rate limit of a prefix holds for every method that writes below it. It
