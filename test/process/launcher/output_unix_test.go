@@ -19,7 +19,7 @@ func TestALineIsInTheOutputBeforeTheResponseAfterIt(t *testing.T) {
 	require.NoError(t, err)
 	r, w, err := os.Pipe()
 	require.NoError(t, err)
-	defer r.Close()
+	defer func() { require.NoError(t, r.Close()) }()
 	cmd.ExtraFiles = []*os.File{w}
 	var s Server
 	require.NoError(t, s.Run(cmd))
