@@ -20,9 +20,10 @@ var leftOutHelpers = []string{
 
 // difference says why a test fails. The test still runs, and must fail in this way.
 type difference struct {
-	failure string // a part of the test's output
-	reason  string
-	isRace  bool // the test can pass by chance
+	failure   string // a part of the test's output
+	orFailure string // the failure if a race ends the other way, or ""
+	reason    string
+	isRace    bool // the test can pass by chance
 }
 
 // historyInPages is the difference of the tests that expect 10 MiB of events in one response.
@@ -65,9 +66,11 @@ var differences = map[string]difference{
 		isRace:  true,
 	},
 	"TestWatchResumeAfterDisconnect": {
-		failure: "drop not fast enough",
-		reason:  "A member sends the history at once, and etcd up to 100 ms later, after the drop",
-		isRace:  true,
+		failure:   "drop not fast enough",
+		orFailure: "expected two events on watch",
+		reason: "A member sends the history at once, and etcd up to 100 ms later, after the drop. " +
+			"If the drop is first, the client gives each missed revision its own response",
+		isRace: true,
 	},
 
 	// These are differences of the client.

@@ -33,6 +33,8 @@ func judge(passes bool, output string, known difference) outcome {
 		return passed
 	case isKnown && strings.Contains(output, known.failure):
 		return differs
+	case known.orFailure != "" && strings.Contains(output, known.orFailure):
+		return differs
 	default:
 		return failed
 	}

@@ -16,4 +16,7 @@ func TestADifferenceExcusesOnlyItsOwnFailure(t *testing.T) {
 	require.Equal(t, outdated, judge(true, "", known))
 	require.Equal(t, differs, judge(true, "", race))
 	require.Equal(t, failed, judge(false, "panic", race))
+	race.orFailure = "too early"
+	require.Equal(t, differs, judge(false, "too early", race))
+	require.Equal(t, failed, judge(false, "panic", race))
 }
