@@ -50,7 +50,9 @@ func TestASecureClusterChangesItsAddresses(t *testing.T) {
 	page.run("systemctl restart")
 	page.await("cairn doctor")
 	const updates = "cairn doctor | grep -o 'cairn member update .*' >updates"
-	sh(until("cairn put k v") + updates + "; . ./updates\n" + allMembersWork)
+	// Two members take the put. The doctor has a command for the third one only when it answers.
+	sh(until("cairn put k v") + until(updates+"; test $(sort -u updates | wc -l) = 3") +
+		". ./updates\n" + allMembersWork)
 	require.NotContains(t, sh("cairn member list; cat prod/*.env prod/m*/*.{env,yaml}"), "127.0.0.")
 
 	// One member moves, with the printed commands. A second renewal keeps its new address.
