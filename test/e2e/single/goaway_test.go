@@ -27,6 +27,10 @@ func TestClientAndLogLearnWhyAConnectionEnds(t *testing.T) {
 	require.NoError(t, err)
 	frames := http2.NewFramer(c, c)
 	require.NoError(t, frames.WriteSettings())
+	// A member that has just started can still hold back its handshake, and then all other frames.
+	first, err := frames.ReadFrame()
+	require.NoError(t, err)
+	require.IsType(t, &http2.SettingsFrame{}, first)
 	for range 4 {
 		require.NoError(t, frames.WritePing(false, [8]byte{}))
 	}
