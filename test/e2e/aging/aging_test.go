@@ -47,6 +47,7 @@ func TestTheCensusStaysLevel(t *testing.T) {
 
 	retention := *duration / rounds
 	s := startSite(t, retention, out)
+	s.fillBuffers()
 	began, jobs := time.Now(), s.startJobs()
 	// These keys stay, so they must survive all compactions of the run.
 	kept := workload.Start(t, workload.Config{Prefix: "kept/", Think: 20 * time.Second,

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/workload"
@@ -34,6 +36,28 @@ func (s *site) verify(l *workload.Load, readers ...*clientv3.Client) {
 			return nil
 		})
 	}
+}
+
+// fillBuffers writes until each bounded buffer of a member is full, such as the recent writes of
+// the audit log. The light load would need days for that, and the census would report a leak.
+func (s *site) fillBuffers() {
+	const writers, putsEach, keysEach = 100, 4000, 4 // the heap is level from 350,000 puts on
+	value := strings.Repeat("v", 100)
+	var group errgroup.Group
+	for writer := range writers {
+		group.Go(func() (err error) {
+			for n := 0; n < putsEach && err == nil; n++ {
+				ctx, cancel := context.WithTimeout(s.t.Context(), testtime.Patience)
+				err = testtime.Poll(ctx, func() error {
+					_, err := s.root.Put(ctx, fmt.Sprint("fill/", writer, "/", n%keysEach), value)
+					return err
+				})
+				cancel()
+			}
+			return err
+		})
+	}
+	require.NoError(s.t, group.Wait())
 }
 
 // startRound replaces the keys of the previous round with a new load and its watcher. So the live
