@@ -61,7 +61,7 @@ function showCharacters(b: Bytes): string {
   const whole = toText(b);
   if (whole !== undefined) return readable(whole);
   let out = "";
-  for (let i = 0; i < b.length; ) {
+  for (let i = 0; i < b.length;) {
     const n = lengthAt(b, i);
     const text = n > 0 ? toText(b.slice(i, i + n)) : undefined;
     out += text === undefined ? escapedByte(b.charCodeAt(i)) : readable(text);

@@ -40,7 +40,7 @@ export function recordOf(encoded: string | undefined) {
 export async function eachChange(query: Query, take: (c: Change) => void, signal?: AbortSignal): Promise<number> {
   let missing = 0;
   let from_sub: Int64;
-  for (let from = query.from ?? 1; from > 0 && from <= query.to; ) {
+  for (let from = query.from ?? 1; from > 0 && from <= query.to;) {
     const page = await inspect<ChangesPage>("changes", { ...query, from, from_sub }, signal).catch(
       (e: CallError): ChangesPage => {
         if (!e.unknown) throw e;

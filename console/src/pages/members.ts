@@ -29,7 +29,7 @@ const settleWithin = 15_000;
 
 /** onceWell repeats a refused change: a member must be connected for 5 s before the others count it. */
 export async function onceWell<T>(send: () => Promise<T>, wanted = () => true): Promise<T> {
-  for (const end = Date.now() + settleWithin; ; ) {
+  for (const end = Date.now() + settleWithin; ;) {
     try {
       return await send();
     } catch (e) {

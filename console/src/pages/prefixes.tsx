@@ -80,7 +80,7 @@ export function Prefixes() {
 
 function Path({ prefix, sep }: { prefix: Bytes; sep: Bytes }) {
   const steps: { name: string; to: Bytes }[] = [];
-  for (let from = 0; from < prefix.length; ) {
+  for (let from = 0; from < prefix.length;) {
     const at = prefix.indexOf(sep, from);
     const end = at < 0 ? prefix.length : at + sep.length;
     steps.push({ name: show(prefix.slice(from, end)), to: prefix.slice(0, end) });

@@ -17,7 +17,7 @@ function nextPage(kvs: KeyValue[]): number {
 export async function* valuesOf(prefix: Bytes, revision = 0): AsyncGenerator<KeyValue[]> {
   let limit = firstPage;
   for (const { key, range_end } of await readableParts(prefix)) {
-    for (let from = key; ; ) {
+    for (let from = key; ;) {
       let page: RangeAnswer & { more?: boolean };
       try {
         page = await call("v3/kv/range", { key: from, range_end, limit: String(limit), revision: String(revision) });

@@ -54,7 +54,7 @@ export class Undoing {
 
   /** send waits for the end of an election. It returns nothing after a Stop. */
   private async send(part: Step[], tally: Tally): Promise<Outcome | undefined> {
-    for (const end = Date.now() + electionWithin; !tally.stopped; ) {
+    for (const end = Date.now() + electionWithin; !tally.stopped;) {
       try {
         return await tally.during(part.length, apply(this.prefix, this.target, this.seen, part));
       } catch (e) {

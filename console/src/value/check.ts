@@ -71,7 +71,7 @@ const toml: Checker = async (text) => {
 
 // The page's security policy forbids the browser's own DOMParser.
 const xml: Checker = async (text) => {
-  const { parseXml } = await import("./xmlparser.ts");
+  const { parseXml } = await import("@rgrove/parse-xml");
   try {
     parseXml(text, { ignoreUndefinedEntities: text.includes("<!DOCTYPE") }); // the parser reads no DTD
     return undefined;

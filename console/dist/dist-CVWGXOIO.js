@@ -1,1 +1,0 @@
-import{a}from"./chunk-L3J5PSKP.js";import"./chunk-G6RCIXPB.js";import"./chunk-AZJY42WT.js";import"./chunk-SQE76S5B.js";export{a as parser};

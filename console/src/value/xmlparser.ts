@@ -1,2 +1,0 @@
-// The package is CommonJS. A dynamic import of it would have only a default export in the built console.
-export { parseXml } from "@rgrove/parse-xml";
