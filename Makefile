@@ -87,8 +87,8 @@ bench: ## run all benchmarks
 generate: ## write the references of flags and metrics
 	$(GO) generate ./internal/config/flags
 	$(GO) test ./internal/server -run TestMetricsReference -rewrite-metrics
-# The web console: console/dist from console/src. It needs Node 20; nothing else does.
-console: ## build console/dist, with Node 20
+# The web console: console/dist from console/src. It needs Node 26; nothing else does.
+console: ## build console/dist, with Node 26
 	cd console && npm ci --ignore-scripts --no-audit --no-fund && npm run build && npm test
 # A leader is killed while clients write: the picture of the quick start.
 picture: build ## draw the picture of the quick start

@@ -2,7 +2,7 @@
 // go.mod their dependencies would raise the versions that programs get which import cairn.
 module github.com/cairn-kv/cairn/tools
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	google.golang.org/grpc/cmd/protoc-gen-go-grpc

@@ -19,7 +19,7 @@ base=${LINT_BASE:-bc8fa494}
 style_base=${LINT_BASE:-2c3dbc99}
 tags=e2e,long # the tag sabotage has its own run: with it, Go compiles most packages again
 vetted=(. bench compat compat/frameworks compat/robustness compat/rpc docs/site)
-golangci_version=2.12.2
+golangci_version=2.16.0
 shellcheck_version=0.11.0
 actionlint_version=1.7.12
 
@@ -164,9 +164,11 @@ counted() {
 
 # lint_go checks old and new files in one run: most of its time goes into reading the dependencies.
 lint_go() {
-	from_conda golangci-lint $golangci_version ||
-		GOOS='' GOBIN=$cache/golangci-lint-$golangci_version/bin \
-			go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$golangci_version
+	# It reads no newer Go than the one that has built it, and conda-forge's build is too old.
+	local bin=$cache/golangci-lint-$golangci_version/bin
+	PATH=$bin:$PATH
+	[ -x "$bin/golangci-lint" ] || GOOS='' GOBIN=$bin \
+		go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$golangci_version
 	# Findings in the cache have paths, so each working tree needs its own.
 	GOLANGCI_LINT_CACHE=$cache/golangci-cache-$(cksum <<<"$root" | cut -d " " -f 1)
 	export GOLANGCI_LINT_CACHE

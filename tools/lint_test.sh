@@ -27,7 +27,7 @@ cp -r "$root/tools/style" tools
 cp -r "$root"/{.golangci.yml,.github} .
 cp "$root"/console/{biome,tsconfig}.json console
 ln -s "$root/console/node_modules" console
-printf 'module p\n\ngo 1.26\n' | tee go.mod | sed 's/ p$/ other/' >other/go.mod
+printf 'module p\n\ngo 1.27\n' | tee go.mod | sed 's/ p$/ other/' >other/go.mod
 unchecked() { printf 'package p\n\nfunc %s(f func() error) { f() }\n' "$1"; }
 unchecked Old >old.go
 printf '#!/bin/sh\ncd dir\nls\n' >old.sh

@@ -7,7 +7,6 @@
 #   SERVER=/usr/bin/etcd compat/kubernetes/run.sh storage    the same with another server than this cairn
 #   compat/kubernetes/run.sh move -etcd 3.7                  only the move, with flags of its test
 #
-# Kubernetes needs a newer Go than cairn. The go command downloads it from the module proxy, and only these tests use it.
 # The first run compiles most of Kubernetes' libraries: half an hour on two cores. Later runs take six minutes. The
 # sources of the tests stay in the user's cache, because the Go build cache knows compiled packages by their directory.
 #
@@ -24,17 +23,15 @@ flock 9 # one run at a time changes the sources
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
-new_go() { GOTOOLCHAIN=go1.27.3 go "$@"; }
-
 # Our testserver takes the place of theirs.
-new_go mod download k8s.io/apiserver
-source=$(new_go list -m -f '{{.Dir}}' k8s.io/apiserver)
+go mod download k8s.io/apiserver
+source=$(go list -m -f '{{.Dir}}' k8s.io/apiserver)
 apiserver=$cache/$(basename "$source")
 [ -d "$apiserver" ] || { cp -r "$source" "$tmp/apiserver" && chmod -R u+w "$tmp/apiserver" && mv "$tmp/apiserver" "$apiserver"; }
 cp testserver/testserver.go "$apiserver/pkg/storage/etcd3/testserver/test_server.go"
 rm -f "$apiserver/pkg/storage/etcd3/testserver/test_server_test.go" # it tests only their testserver
 cp go.mod go.sum "$cache"
-new_go mod edit -replace "k8s.io/apiserver=$apiserver" -replace "github.com/cairn-kv/cairn=$root" \
+go mod edit -replace "k8s.io/apiserver=$apiserver" -replace "github.com/cairn-kv/cairn=$root" \
 	-replace "github.com/cairn-kv/cairn/compat=$root/compat" "$cache/go.mod"
 
 export SERVER=${SERVER:-${CAIRN_BIN:-}}
@@ -50,7 +47,7 @@ storage() {
 	echo "The storage tests write to $log."
 	# TestCompact gives two writes only 100 ms. Kubernetes runs its etcd without syncs for that,
 	# and cairn always syncs. So the data is in memory, and the tests go before other processes.
-	new_go test "${flags[@]}" -exec 'env TMPDIR=/dev/shm nice -n -15' -v -parallel 2 -timeout 30m "$@" \
+	go test "${flags[@]}" -exec 'env TMPDIR=/dev/shm nice -n -15' -v -parallel 2 -timeout 30m "$@" \
 		$packages/etcd3/... $packages/cacher/... $packages/storagebackend/factory/... >"$log" 2>&1 || status=$?
 	# One line for each package with tests, and one for each test that failed.
 	awk '
@@ -64,9 +61,8 @@ storage() {
 		END { printf "%6d %6d %7d  all\n", sum["PASS:"], sum["FAIL:"], sum["SKIP:"] }' "$log"
 }
 
-# "go test" would pass its Go on to the test, which builds cairn and etcd.
 move() {
-	new_go test "${flags[@]}" -c -o "$tmp/move.test" ./move
+	go test "${flags[@]}" -c -o "$tmp/move.test" ./move
 	# With -trimpath, the API server finds the certificates in its module only by these variables.
 	if [[ $(go env GOFLAGS) == *-trimpath* ]]; then
 		TEST_SRCDIR=$(go env GOMODCACHE)

@@ -1,6 +1,6 @@
 module github.com/cairn-kv/cairn/compat/rpc
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/cairn-kv/cairn => ../..
 

@@ -1,6 +1,6 @@
 module github.com/cairn-kv/cairn/docs/site
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/alecthomas/chroma/v2 v2.27.0

@@ -13,7 +13,7 @@ import (
 func compile(t *testing.T, source [2]string) []*types.Package {
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{
-		"go.mod":            {Data: []byte("module " + module + "\ngo 1.26")},
+		"go.mod":            {Data: []byte("module " + module + "\ngo 1.27")},
 		"cairn.go":          {Data: []byte("package cairn;" + source[0])},
 		"internal/in/in.go": {Data: []byte("package in;" + source[1])},
 	})

@@ -1,7 +1,7 @@
 // Helm, for test/e2e/chart. It has a module of its own because it needs so many others.
 module github.com/cairn-kv/cairn/tools/helm
 
-go 1.26.0
+go 1.27.0
 
 tool helm.sh/helm/v3/cmd/helm
 

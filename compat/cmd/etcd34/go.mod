@@ -1,6 +1,6 @@
 module github.com/cairn-kv/cairn/compat/cmd/etcd34
 
-go 1.26.0
+go 1.27.0
 
 require go.etcd.io/etcd v0.5.0-alpha.5.0.20210226220824-aa7126864d82
 

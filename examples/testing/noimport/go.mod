@@ -1,7 +1,7 @@
 // This module has etcd's client 3.5, and does not depend on cairn.
 module example.com/noimport
 
-go 1.26.0
+go 1.27.0
 
 require (
 	go.etcd.io/etcd/api/v3 v3.5.21
