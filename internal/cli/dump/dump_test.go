@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -89,6 +90,29 @@ func TestDumpsAsPeopleSaveThem(t *testing.T) {
 	} {
 		_, err := rewrite(strings.NewReader(want + line))
 		require.ErrorContains(t, err, "line 3: "+message)
+	}
+}
+
+func TestAnErrorOfSyntaxNamesItsLine(t *testing.T) {
+	for file, line := range map[string]int{
+		"{\n\nx\n}":                    3,
+		"{\"a\":\"b\",\n\nx\n}":        3,
+		"{\"a\":\"b\"\n,,\n\"c\":1}":   2,
+		"{\"a\":\n\"b\n\"}":            2,
+		dumpOf("a", "b") + ",\n\n{}\n": 2,
+	} {
+		_, err := rewrite(strings.NewReader(file))
+		require.ErrorContains(t, err, fmt.Sprintf("line %d: invalid character", line), file)
+	}
+}
+
+func TestEachCutOfAValueIsCalledACut(t *testing.T) {
+	for _, file := range []string{`{"kvs": [{"key": "YQ==", "lease": 7}, {"key": "Yg=="}]}`,
+		`{"a": "b", "c": true, "d": -1.5e3}`} {
+		for end := 1; end < len(file); end++ {
+			_, err := rewrite(strings.NewReader(file[:end]))
+			require.ErrorContains(t, err, "line 1: the file ends in the middle", file[:end])
+		}
 	}
 }
 

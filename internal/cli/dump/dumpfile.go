@@ -50,10 +50,11 @@ type dumpReader struct {
 	dumpInfo
 	in     io.Reader
 	json   *json.Decoder
-	lines  int  // line ends that the decoder has got
-	unused int  // bytes that it has got since the last record
-	inLine bool // the last line that it has got has no end
-	atLast bool // the latest record has ended a dump
+	size   int64 // bytes that the decoder has got
+	lines  int   // line ends among them
+	unused int   // bytes that it has got since the last record
+	inLine bool  // the last line that it has got has no end
+	atLast bool  // the latest record has ended a dump
 
 	inResponse bool // in the list "kvs"
 	hasMark    bool // of the first or the last line of a dump
@@ -80,9 +81,7 @@ func (r *dumpReader) read(file io.Reader) (err error) {
 			err = r.value(first, 0)
 		}
 		if err != nil {
-			ahead, _ := io.ReadAll(r.json.Buffered())
-			line := 1 + r.lines - bytes.Count(ahead, []byte("\n"))
-			return fmt.Errorf("line %d: %w", line, explainSyntax(err))
+			return fmt.Errorf("line %d: %w", r.lineOf(err), explainSyntax(err))
 		}
 	}
 	if r.lacksEnd() && r.inLine {
@@ -99,6 +98,16 @@ func (r *dumpReader) read(file io.Reader) (err error) {
 	return cmp.Or(r.checkFlatKeys(), r.unvalued.err)
 }
 
+// lineOf returns the line of a syntax error. For another error, it is that of the last token.
+func (r *dumpReader) lineOf(err error) int {
+	ahead, _ := io.ReadAll(r.json.Buffered())
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		fromFault := int(r.size-syntax.Offset) + 1 // the offset is that after the wrong byte
+		ahead = ahead[len(ahead)-min(max(fromFault, 0), len(ahead)):]
+	}
+	return 1 + r.lines - bytes.Count(ahead, []byte("\n"))
+}
+
 // lacksEnd reports whether the last line of a dump is missing, and the user has not announced that.
 // A sorted dump can have its first line at the end.
 func (r *dumpReader) lacksEnd() bool {
@@ -113,6 +122,7 @@ func (r *dumpReader) Read(p []byte) (int, error) {
 	// The decoder doubles its buffer, so one read could fill it far beyond the limit.
 	n, err := r.in.Read(p[:min(len(p), maxReadBytes)])
 	r.lines += bytes.Count(p[:n], []byte("\n"))
+	r.size += int64(n)
 	r.unused += n
 	if text := bytes.TrimRight(p[:n], " \r"); len(text) > 0 {
 		r.inLine = text[len(text)-1] != '\n'
@@ -121,12 +131,15 @@ func (r *dumpReader) Read(p []byte) (int, error) {
 }
 
 func explainSyntax(err error) error {
-	if _, ok := errors.AsType[*json.SyntaxError](err); ok {
+	syntax, isSyntax := errors.AsType[*json.SyntaxError](err)
+	// After Decoder.More, only the text tells the end of the input from other syntax errors.
+	endsEarly := isSyntax && syntax.Error() == "unexpected end of JSON input"
+	switch {
+	case endsEarly, err == io.EOF, err == io.ErrUnexpectedEOF:
+		return errors.New("the file ends in the middle: copy or dump it again")
+	case isSyntax:
 		return fmt.Errorf(`%w: %w, or a flat {"KEY":"VALUE"}. `+
 			"YAML, CSV and the plain output of `get` do not load", err, errNoDump)
-	}
-	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		return errors.New("the file ends in the middle: copy or dump it again")
 	}
 	return err
 }
