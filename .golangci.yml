@@ -7,6 +7,10 @@ linters:
   enable: [errcheck, govet, staticcheck, unused]
   exclusions:
     generated: disable
+    rules:
+      # A bare receive waits for a goroutine, and staticcheck refuses "_ = <-done".
+      - linters: [errcheck]
+        source: '^\s*(case )?<-[\w.]+:?$'
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0

@@ -73,7 +73,10 @@ func attemptTaskTwice(ctx context.Context, l *life, n int) error {
 	if err := q.Add(ctx, value); err != nil {
 		return err
 	}
-	for range q.Tasks(ctx) {
+	for _, err := range q.Tasks(ctx) {
+		if err != nil {
+			return err
+		}
 		break
 	}
 	for task, err := range q.Tasks(ctx) {

@@ -75,7 +75,7 @@ func watchSettings(ctx context.Context, c *client.Client, prefixes []string) <-c
 	ctx = client.WithRequireLeader(ctx) // a member that is cut off would be silent
 	follow := func(prefix string) {
 		table := client.Table[string]{Client: c, Prefix: asFolder(prefix)}
-		for batch := range table.FollowBatches(ctx) { // after an error, the read names the cause
+		for batch, _ := range table.FollowBatches(ctx) { // after an error, the read names the cause
 			select {
 			case changes <- batch.Revision:
 			case <-ctx.Done():
