@@ -159,3 +159,6 @@ replace golang.org/x/exp => golang.org/x/exp v0.0.0-20230626212559-97b1e661b5df
 // The etcd that this module builds must be the real one. With cairn's newer gateway library, it
 // would drop the headers Grpc-Metadata-*.
 replace github.com/grpc-ecosystem/grpc-gateway/v2 => github.com/grpc-ecosystem/grpc-gateway/v2 v2.29.0
+
+// The same holds for etcdctl, whose help and errors would change with a newer library for flags.
+replace github.com/spf13/pflag => github.com/spf13/pflag v1.0.10

@@ -891,6 +891,7 @@ func TestSlowBody(t *testing.T) {
 		resp, err = http.ReadResponse(r, nil)
 		require.NoError(t, err)
 		require.Equal(t, http.StatusBadRequest, resp.StatusCode)
+		time.Sleep(time.Second) // net/http waits before it closes a connection with an unread body
 	})
 }
 

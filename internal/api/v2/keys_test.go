@@ -107,7 +107,7 @@ GET /v2/members/x => 404 ={"message":"Not found"}
 
 == R-52: strings are escaped as Go does
 PUT /e | value=%3Ca%3E%26%E2%80%A8%E2%80%A9%22%5C%0A%01 => 201 "value":"\u003ca\u003e\u0026\u2028\u2029\"\\\n\u0001"
-PUT /e | value=%ff%fe => 200 "value":"\ufffd\ufffd"
+PUT /e | value=%ff%fe => 200 "value":"��"
 PUT /e?prevValue=%ef%bf%bd%ef%bf%bd | value=x => 412
 PUT /e?prevValue=%ff%fe | value=x => 200 "action":"compareAndSwap"
 

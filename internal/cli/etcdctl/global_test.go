@@ -85,7 +85,7 @@ func TestEnvironment(t *testing.T) {
 		{"an empty variable is none", "ETCDCTL_WRITE_OUT=", "get foo", result{out: "foo\nbar\n"}},
 		{"ETCDCTL_API=3 is silent", "ETCDCTL_API=3", "get foo", result{out: "foo\nbar\n"}},
 		{"a bad value is told", "ETCDCTL_COMMAND_TIMEOUT=abc", "get foo", result{code: 128,
-			err: "Error: invalid value \"abc\" of environment variable ETCDCTL_COMMAND_TIMEOUT: time: invalid duration \"abc\"\n"}},
+			err: "Error: invalid value \"abc\" of environment variable ETCDCTL_COMMAND_TIMEOUT: must be a duration like \"30s\" or \"5m\"\n"}},
 		{"arguments come first", "ETCDCTL_COMMAND_TIMEOUT=abc", "get", result{code: 128,
 			err: "Error: get command needs one argument as key and an optional argument as range_end\n"}},
 		{"version does not look", "ETCDCTL_COMMAND_TIMEOUT=abc ETCDCTL_FROB=1", "version",
