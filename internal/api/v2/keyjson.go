@@ -3,6 +3,7 @@ package v2
 import (
 	"encoding/json"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -13,20 +14,41 @@ import (
 // fields are part of the protocol (v2-http.md sections 1.3 and 5), and every request needs this
 // code.
 
-// appendString appends a JSON string with the same escapes as encoding/json.
+// appendString appends a JSON string with the same escapes as etcd.
 func appendString(b []byte, s string) []byte {
 	for i := range len(s) {
 		if c := s[i]; c < 0x20 || c >= 0x7f || c == '"' || c == '\\' || c == '<' || c == '>' ||
 			c == '&' {
-			q, err := json.Marshal(s)
-			if err != nil {
-				panic(err) // a string has a JSON form
-			}
-			return append(b, q...)
+			return appendEscaped(b, s)
 		}
 	}
 	b = append(b, '"')
 	b = append(b, s...)
+	return append(b, '"')
+}
+
+// appendEscaped writes each byte that is not UTF-8 as an escape, as etcd does. encoding/json would
+// write the replacement character itself.
+func appendEscaped(b []byte, s string) []byte {
+	appendValid := func(text string) {
+		q, err := json.Marshal(text)
+		if err != nil {
+			panic(err) // a string has a JSON form
+		}
+		b = append(b, q[1:len(q)-1]...)
+	}
+	b = append(b, '"')
+	from := 0
+	for i, r := range s {
+		if r != utf8.RuneError || strings.HasPrefix(s[i:], "\ufffd") {
+			continue
+		}
+		if from < i {
+			appendValid(s[from:i])
+		}
+		b, from = append(b, `\ufffd`...), i+1
+	}
+	appendValid(s[from:])
 	return append(b, '"')
 }
 

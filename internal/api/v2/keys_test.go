@@ -107,9 +107,10 @@ GET /v2/members/x => 404 ={"message":"Not found"}
 
 == R-52: strings are escaped as Go does
 PUT /e | value=%3Ca%3E%26%E2%80%A8%E2%80%A9%22%5C%0A%01 => 201 "value":"\u003ca\u003e\u0026\u2028\u2029\"\\\n\u0001"
-PUT /e | value=%ff%fe => 200 "value":"��"
+PUT /e | value=%ff%fe => 200 "value":"\ufffd\ufffd"
 PUT /e?prevValue=%ef%bf%bd%ef%bf%bd | value=x => 412
 PUT /e?prevValue=%ff%fe | value=x => 200 "action":"compareAndSwap"
+PUT /e | value=a%ff%ef%bf%bd%22%e2%80 => 200 "value":"a\ufffd�\"\ufffd\ufffd"
 
 == K-01 K-04: keys are leaves, and parents are made by the way
 PUT /a/b/c | value=1 => 201
