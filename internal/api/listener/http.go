@@ -41,7 +41,10 @@ func NewHTTPServer(h http.Handler, log *slog.Logger) *HTTPServer {
 		IdleTimeout:       keepAliveWithin,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		ConnState:         s.track,
+		Protocols:         new(http.Protocols),
 	}
+	// The first bytes decide the protocol. net/http would serve HTTP/2 if TLS has agreed on it.
+	s.Protocols.SetHTTP1(true)
 	return s
 }
 
