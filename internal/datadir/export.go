@@ -326,8 +326,12 @@ func writeImage(
 // snap returns the raft snapshot that an etcd up to 3.6 needs at its start. parseSnap reads it.
 func (x *export) snap() ([]byte, error) {
 	v := x.view
+	store, err := v.Store(x.version + ".0").Encode()
+	if err != nil {
+		return nil, err
+	}
 	data, err := proto.Marshal(&raftpb.Snapshot{
-		Data: v.Store(x.version + ".0").Append(nil),
+		Data: store,
 		Metadata: &raftpb.SnapshotMetadata{
 			Index:     &v.Applied,
 			Term:      &v.Term,

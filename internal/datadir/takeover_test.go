@@ -247,7 +247,9 @@ func FuzzSnap(f *testing.F) {
 	f.Add(b)
 	s, err := parseSnap(b, 0x37)
 	require.NoError(f, err)
-	f.Add(s.Append(nil))
+	b, err = s.Encode()
+	require.NoError(f, err)
+	f.Add(b)
 	f.Add([]byte(`{"Root":{"Path":"/","Children":{"1":{"Children":{"a":null}}}},"CurrentVersion":2}`))
 	f.Add([]byte(`{"Root":{"Path":"/"},"CurrentVersion":2,"WatcherHub":{"EventHistory":{"Queue":` +
 		`{"Events":[null],"Size":1,"Front":9223372036854775807}}}}`))

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"encoding/json"
 	"errors"
 	"slices"
 
@@ -74,27 +73,25 @@ func (r *Replica) discardSnapshots() {
 // maxStore is the largest v2 store that is sent, in bytes. A message may have 64 MiB.
 const maxStore = 60 << 20
 
-var (
-	errStoreTooLarge = errors.New("the v2 keys exceed the 60 MiB of a snapshot for an etcd: " +
-		"remove that member, and go back to etcd with `cairn export`")
-	errStoreTooDeep = errors.New("an etcd cannot read a v2 key of about 5000 levels: delete it")
-)
+var errStoreTooLarge = errors.New("the v2 keys exceed the 60 MiB of a snapshot for an etcd: " +
+	"remove that member, and go back to etcd with `cairn export`")
 
 // SnapshotMessage returns what to send for a message of Output.Snapshots, together with the
 // database whose state is v. That state is never older than the one that raft has named. toCairn
 // says that the receiver is known to be a cairn, which finds the v2 keys in the database.
 func SnapshotMessage(m *raftpb.Message, v *machine.View, toCairn bool) (*raftpb.Message, error) {
 	var store []byte
+	var err error
 	if toCairn {
-		store = v.Cluster.Store(v.Applied).Append(nil)
+		store, err = v.Cluster.Store(v.Applied).Encode()
 	} else {
-		store = v.Store(v.Cluster.Version()).Append(nil)
+		store, err = v.Store(v.Cluster.Version()).Encode()
+	}
+	if err != nil {
+		return nil, err
 	}
 	if len(store) > maxStore {
 		return nil, errStoreTooLarge
-	}
-	if !json.Valid(store) { // Go writes JSON of any depth, but reads only 10000 levels
-		return nil, errStoreTooDeep
 	}
 	return &raftpb.Message{Type: m.Type, To: m.To, From: m.From, Term: m.Term,
 		Snapshot: &raftpb.Snapshot{

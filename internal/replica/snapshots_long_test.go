@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/v2store"
 )
 
 func TestOnlyAnEtcdGetsV2KeysInTheMessage(t *testing.T) {
@@ -20,9 +21,9 @@ func TestOnlyAnEtcdGetsV2KeysInTheMessage(t *testing.T) {
 		&membershippb.ClusterVersionSetRequest{Ver: "3.5.0"})
 	require.NoError(t, err)
 	for want, q := range map[error]wire.V2Request{
-		nil:              {Path: "/1/key"},
-		errStoreTooDeep:  {Path: "/1/key" + strings.Repeat("/a", 5000)},
-		errStoreTooLarge: {Path: "/1/key", Val: strings.Repeat("<", maxStore/len(`\u003c`))},
+		nil:                {Path: "/1/key"},
+		v2store.ErrTooDeep: {Path: "/1/key" + strings.Repeat("/a", 5000)},
+		errStoreTooLarge:   {Path: "/1/key", Val: strings.Repeat("<", maxStore/len(`\u003c`))},
 	} {
 		m, err := machine.Open(machine.Config{}, mem.New())
 		require.NoError(t, err)

@@ -14,7 +14,8 @@ func TestStoreHoldsTheMembers(t *testing.T) {
 		ClientURLs: []string{"http://a:2"}},
 		{ID: 0xb, PeerURLs: []string{"http://b:1"}, IsLearner: true}},
 		removed: map[ID]bool{0xc: true}, version: "3.6.0"}
-	b := v.Store(77).Append(nil)
+	b, err := v.Store(77).Encode()
+	require.NoError(t, err)
 	s, err := v2store.Parse(b)
 	require.NoError(t, err)
 	require.EqualValues(t, 77, s.CurrentIndex)

@@ -139,13 +139,16 @@ func (n *Node) whole() bool {
 	return true
 }
 
-// Append encodes the store.
-func (s *Store) Append(dst []byte) []byte {
+// ErrTooDeep comes from the limit of JSON in Go, which is 10000 levels. A node takes two.
+var ErrTooDeep = errors.New("an etcd cannot read a v2 key of about 5000 levels: delete it")
+
+// Encode returns the JSON of the store, or ErrTooDeep.
+func (s *Store) Encode() ([]byte, error) {
 	b, err := json.Marshal(s)
 	if err != nil {
-		panic(fmt.Sprintf("v2store: %v", err)) // all values of these types can be encoded
+		return nil, ErrTooDeep // each single value of these types can be encoded
 	}
-	return append(dst, b...)
+	return b, nil
 }
 
 // Events returns the events of the history, the oldest first.
