@@ -33,6 +33,7 @@ var All = []Release{
 	{"0.7.0", "ee61aafc"},
 	{"0.8.0", "485c9052"},
 	{"0.9.0", "f44c3703"},
+	{"0.10.0", "4a74fb52"},
 }
 
 // Previous is the version of the last release in All. A member runs only beside that one.
