@@ -16,9 +16,9 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// An etcd and 0.9.0 know neither the announcement of a renewer, nor the file member/renewers.
-func TestRenewersBesideEtcdAndRelease090AndBack(t *testing.T) {
-	path, err := release.Build("0.9.0")
+// An etcd does not know the announcement of a renewer.
+func TestRenewersBesideEtcdAndThePreviousRelease(t *testing.T) {
+	path, err := release.Build(release.Previous)
 	check(t, err)
 	old := process.Program{Kind: process.Cairn, Path: path}
 	x := withUsers(t, cairnProgram, old, etcdProgram)

@@ -13,10 +13,9 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// 0.9.0 does not know the command that raises the revision, nor the birth in member/progress.
 func TestThePreviousReleaseComesBackAfterARaise(t *testing.T) {
 	t.Parallel()
-	previous, source := released(t, "0.9.0"), process.StartSingle(t)
+	previous, source := previousRelease(t), process.StartSingle(t)
 	backup := filepath.Join(t.TempDir(), "backup.db")
 	run(t, process.Binary, "ctl", "snapshot", "save", backup, "--endpoints", source.URL())
 	seen := int64(1000)

@@ -25,7 +25,7 @@ func TestAStoredRemovalKeepsTheRollback(t *testing.T) {
 	run(t, process.Binary, "put", "k", "kept", "--endpoints", removed.URL())
 	removed.Stop()
 	until(t, "the recovery", func(context.Context) error {
-		out, err := exec.Command(process.Binary, "recover", "--yes",
+		out, err := exec.Command(process.Binary, "recover", "--yes", "--data-dir", survivor.Dir,
 			"--initial-advertise-peer-urls", survivor.PeerURL()).CombinedOutput()
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, out)

@@ -93,7 +93,15 @@ func TestUpgradeWithAFullStop(t *testing.T) {
 
 // The others go on, and the refused member can take the step that its log names.
 func TestARollingUpgradeFromAnOlderReleaseIsRefused(t *testing.T) {
-	const step = "go through " + release.Previous + ", or stop all members"
+	const first = "0.9.0"
+	const step = "go through each release from " + first + ", or stop all members"
+	var way []string
+	for _, r := range release.All {
+		if r.Version == first || way != nil {
+			way = append(way, released(t, r.Version))
+		}
+	}
+	way = append(way, "") // today's program
 	eachRelease(t, release.All[:len(release.All)-1], func(c cluster) {
 		m, others := c.Members[0], c.Members[1:]
 		m.Stop()
@@ -111,7 +119,7 @@ func TestARollingUpgradeFromAnOlderReleaseIsRefused(t *testing.T) {
 			"--endpoints", m.URL()).CombinedOutput()
 		require.Error(c.t, err, "%s", out)
 
-		for _, program := range []string{previousRelease(c.t), ""} {
+		for _, program := range way {
 			for _, m := range c.Members {
 				m.Stop()
 				m.Program = program

@@ -127,7 +127,7 @@ func TestTheHeaderOfAForwarder(t *testing.T) {
 	leader := Transport{cfg: Config{Member: member}}
 	for text, want := range map[string]wire.Forwarder{
 		firstForwarder:          via,
-		"":                      {}, // as from release 0.9.0
+		"":                      {},
 		"2 8e9e05c52164694d 17": {},
 		"1 8e9e05c52164694d":    {},
 		firstForwarder + " 3":   {},

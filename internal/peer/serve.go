@@ -109,7 +109,7 @@ func (t *Transport) checkCompatible(w http.ResponseWriter, r *http.Request) bool
 	w.Header()[headerCluster] = []string{t.me.cluster.String()}
 	err := t.me.compatible(r.Header)
 	if err == nil {
-		err = t.checkRelease(r.Header)
+		err = checkRelease(r.Header)
 	}
 	if err == nil {
 		err = t.checkHistory(r.Header)

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"io"
 	"net/http"
 	"net/url"
 	"sync/atomic"
@@ -26,26 +25,20 @@ func TestBesideWhichReleasesAMemberRuns(t *testing.T) {
 	for name, c := range map[string]struct {
 		head   http.Header // of the response that begins a stream
 		status int         // of all other responses
-		body   string
 		want   error
 	}{
-		"etcd":                 {likeEtcd, 404, "", nil},
-		"0.1.0":                {likeEtcd, 412, "", errTooOld},
-		"0.2.0":                {level(""), 404, "", errTooOld},
-		"0.4.0":                {level("3"), 404, "", errTooOld},
-		"0.8.0":                {level("4"), 200, `{"release":"0.8.0"}`, errTooOld},
-		"0.9.0":                {level("4"), 200, `{"release":"0.9.0"}`, nil},
-		"a busy 0.9.0":         {level("4"), 503, "try later", nil},
-		"a named old release":  {named("0.8.9"), 404, "", errTooOld},
-		"the previous release": {named(buildinfo.Previous), 404, "", nil},
-		"this release":         {named(buildinfo.Version), 404, "", nil},
-		"a later release":      {named("7.0.0"), 404, "", nil},
+		"etcd":                 {likeEtcd, 404, nil},
+		"0.1.0":                {likeEtcd, 412, errTooOld},
+		"0.2.0":                {level(""), 404, errTooOld},
+		"0.4.0":                {level("3"), 404, errTooOld},
+		"0.9.0":                {level("4"), 404, errTooOld},
+		"a named old release":  {named("0.9.9"), 404, errTooOld},
+		"the previous release": {named(buildinfo.Previous), 404, nil},
+		"this release":         {named(buildinfo.Version), 404, nil},
+		"a later release":      {named("7.0.0"), 404, nil},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			page := func(w http.ResponseWriter, _ *http.Request) {
-				w.WriteHeader(c.status)
-				_, _ = io.WriteString(w, c.body)
-			}
+			page := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(c.status) }
 			at, err := url.Parse(memnet.HTTPServer(t, http.HandlerFunc(page)).URL)
 			require.NoError(t, err)
 			me := newMemoryMember(t, 1, nil).t
@@ -53,36 +46,16 @@ func TestBesideWhichReleasesAMemberRuns(t *testing.T) {
 			require.Equal(t, c.want, me.peer(2).checkStreamRelease(at, c.head), name)
 
 			request := c.head.Clone()
-			request.Set(headerFrom, "2")
 			if name == "0.1.0" {
 				request.Set(headerV2, "1")
 			}
-			require.Equal(t, c.want, me.checkRelease(request), name)
+			require.Equal(t, c.want, checkRelease(request), name)
 		})
 	}
 }
 
 func TestARefusedMemberCanShowTheWholeReason(t *testing.T) {
 	require.ErrorContains(t, precondition([]byte(errTooOld.Error())), errTooOld.Error())
-}
-
-func TestOnlyAMemberOfAnUnnamedReleaseCountsAsOne(t *testing.T) {
-	for name, c := range map[string]struct {
-		head      http.Header
-		temporary bool
-		want      bool
-	}{
-		"0.9.0":        {http.Header{headerLevel: {"4"}}, false, true},
-		"no member":    {http.Header{headerLevel: {"4"}}, true, false},
-		"etcd":         {http.Header{headerVersion: {"3.7.5"}}, false, false},
-		"this release": {http.Header{headerLevel: {"4"}, headerRelease: {"0.10.0"}}, false, false},
-	} {
-		var tr Transport
-		p := &peer{temporary: c.temporary}
-		p.readCapabilities(c.head)
-		tr.peers.Store(&map[cluster.ID]*peer{2: p})
-		require.Equal(t, c.want, tr.BesideUnnamed(), name)
-	}
 }
 
 // A request for a vote could depose the leader of the old members.

@@ -120,10 +120,6 @@ func (p peerService) HashKV(
 	if err != nil {
 		return nil, err
 	}
-	// 0.9.0 tells a cairn this hash. A member with wrong data must get one hash from all others.
-	if compacted != nil && p.server.peers.BesideUnnamed() {
-		h.Hash = h.WithoutRaise()
-	}
 	return &pb.HashKVResponse{
 		Header:          &pb.ResponseHeader{Revision: p.host.KV().Rev()},
 		Hash:            h.Hash,

@@ -73,7 +73,7 @@ type Report struct {
 	// found its data to be wrong.
 	Guest   bool `json:"guest,omitempty"`
 	Damaged bool `json:"damaged,omitempty"`
-	// LogDamaged is set while its next start would fail at its log. 0.9.0 does not send it.
+	// LogDamaged is set while its next start would fail at its log.
 	LogDamaged bool `json:"logDamaged,omitempty"`
 	// DatabaseFull is set if it refuses writes beside an etcd, in the place of the alarm NOSPACE.
 	// Incomparable are the members that its comparisons keep missing.
@@ -174,7 +174,7 @@ type Member struct {
 	URLs    []string `json:"clientURLs,omitempty"`
 
 	PeerURLs []string `json:"peerURLs,omitempty"`
-	// AutoPromote is set for a learner that should become a voter. 0.9.0 does not send it.
+	// AutoPromote is set for a learner that should become a voter.
 	AutoPromote bool `json:"autoPromote,omitempty"`
 }
 

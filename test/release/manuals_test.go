@@ -25,32 +25,7 @@ const manualSteps = "^TestCommands|AsPrinted$"
 type manualAmendment struct{ file, old, new string }
 
 // manualAmendments are for the manual of the newest release, by its version.
-var manualAmendments = map[string][]manualAmendment{
-	"0.9.0": {
-		// A recovery raises the revision, and so has no such warning.
-		{"guide/recovery.md", "   Warning: the revision may go back, which misleads Kubernetes " +
-			"and fencing tokens: see docs/guide/recovery.md.\n", ""},
-		// A restore raises it, too, and says so in the place of its advice.
-		{"guide/damaged-data.md", " If clients may know a later revision, restore again with " +
-			"--bump-revision and --mark-compacted.", ""},
-		{"guide/damaged-data.md", "number of keys: 1. The data come", "number of keys: 1. " +
-			"The first start raises the revision, and compacts the history.\n   The data come"},
-		{"guide/archive.md", "The new revision is 1,000,000,002.",
-			"The first start raises the revision, and compacts the history."},
-		{"guide/standby.md", `revision 1,\?000"`, `revision [0-9,]\{10\}"`},
-		// cairn creates no path with a comment.
-		{"secure_test.go", `\$a #dir" --local`, `\$a #1dir" --local`},
-		// Machines that are folders lack the directory for logs, which systemd creates.
-		{"secure_test.go", "/(etc|var/lib)/cairn", "/(etc|var/lib|var/log)/cairn"},
-		{"secure_test.go", `mkdir -p "$root/etc/cairn"`, `mkdir -p "$root"/{etc,var/log}/cairn`},
-		// The preview prints a command with --revisions.
-		{"guide/undo.md", "   Left alone: 1 changed since (--changed resets them).\n" +
-			"   Nothing was written. To do it: cairn undo app/ --at rev:3 --yes\n", "   ...\n"},
-		// The upgrade step for a test copy.
-		{"guide/restore.md", "--data-dir practice --initial-cluster-token practice",
-			"--bump-revision 0 --data-dir practice --initial-cluster-token practice"},
-	},
-}
+var manualAmendments = map[string][]manualAmendment{}
 
 // Each release has the tests that follow its manual. They run here with today's program.
 func TestStepsOfEarlierManuals(t *testing.T) {

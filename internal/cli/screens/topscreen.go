@@ -324,9 +324,6 @@ func (m *topScreen) scroll(lines []string, most int) []string {
 
 // commandsOf quotes the commands of a finding for the local shell.
 func commandsOf(f *inspectpb.Finding) (texts []string) {
-	if len(f.CommandWords) == 0 {
-		return f.Commands // a member of 0.9.0 sends only these
-	}
 	for _, c := range f.CommandWords {
 		texts = append(texts, words.Command{Words: c.Words, Output: c.Output}.String())
 	}

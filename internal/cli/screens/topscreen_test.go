@@ -73,14 +73,6 @@ func TestTopQuotesTheCommandOfAMemberForItsOwnShell(t *testing.T) {
 	require.Contains(t, strings.Join(m.findings(), "\n"), `cairn archive status "/my archive"`)
 }
 
-func TestTopShowsTheCommandOfAMemberOfThePreviousRelease(t *testing.T) {
-	m := &topScreen{width: 120}
-	l := topLook(m.question(0))
-	l.cluster.Findings = []*inspectpb.Finding{{Commands: []string{"cairn alarm disarm"}}}
-	m.take(l)
-	require.Contains(t, strings.Join(m.findings(), "\n"), "$ cairn alarm disarm")
-}
-
 func TestTopCutsNeitherClockNorFindings(t *testing.T) {
 	for _, width := range []int{40, 60, 80, 120} {
 		m := &topScreen{width: width}

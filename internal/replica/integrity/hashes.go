@@ -88,7 +88,7 @@ func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
 		case a.Newest != poll.Same:
 			theirs = vote{newest: a.Newest}
 		case a.Hash.Hash == own.WithoutRaise() || anyMatches:
-			theirs = mine // beside 0.9.0, a cairn tells its hash without the raise
+			theirs = mine // 0.10.0 can tell its hash without the raise: see mvcc.Hashes
 		}
 		votes[theirs] = append(votes[theirs], a.To)
 		v.againstEtcd = v.againstEtcd || (theirs != mine && c.Self().Peer(a.To).Etcd)

@@ -123,7 +123,7 @@ type KVHash struct {
 	Raise uint32
 }
 
-// WithoutRaise returns the hash that members of cairn tell each other: see mvcc.Hashes.
+// WithoutRaise returns the hash that an older member may tell: see mvcc.Hashes.
 func (h KVHash) WithoutRaise() uint32 { return h.Hash ^ h.Raise }
 
 func hashKV(

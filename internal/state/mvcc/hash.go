@@ -15,8 +15,8 @@ type Hashes struct {
 	// Etcd is etcd's hash (v3-grpc.md section 16.6). etcd takes the empty record of a raise for a
 	// key without a name, so it includes the newest one for ever.
 	Etcd uint32
-	// WithoutRaise leaves out these records. A member of 0.9.0 tells it in place of etcd's hash,
-	// so it can go when no member runs beside that release.
+	// WithoutRaise leaves out these records. A member of 0.10.0 tells it in place of etcd's hash
+	// while it remembers a peer of 0.9.0, so it can go when no member runs beside 0.10.0.
 	WithoutRaise uint32
 }
 
