@@ -30,8 +30,10 @@ func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
 
 const (
 	// A round lasts as long as the retentions. The census judges those after settlingRounds.
+	// A member keeps the lists of its last ten compactions. Until the large one of fillBuffers has
+	// gone, its end would hide a leak.
 	rounds          = 24
-	settlingRounds  = 6
+	settlingRounds  = 13
 	samplesPerRound = 5
 )
 
@@ -69,7 +71,7 @@ func TestTheCensusStaysLevel(t *testing.T) {
 		acknowledged, failed := finish()
 		t.Logf("round %d: %d writes acknowledged, %d calls failed; %v; CPU so far: %v\n%v", round+1,
 			acknowledged, failed, jobs, s.cpu(), samples[len(samples)-1])
-		if (round+1)%settlingRounds == 0 {
+		if round+1 == settlingRounds || round+1 == rounds {
 			s.saveHeaps(out, round+1)
 		}
 	}
