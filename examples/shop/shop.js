@@ -34,8 +34,14 @@ async function main(folder, endpoints) {
       certChain: readFileSync(`${folder}/client.crt`),
       privateKey: readFileSync(`${folder}/client.key`),
     },
-    // Keepalive notices a machine that hangs.
-    grpcOptions: { 'grpc.keepalive_time_ms': 10000, 'grpc.keepalive_timeout_ms': 3000 },
+    grpcOptions: {
+      // Keepalive notices a machine that hangs.
+      'grpc.keepalive_time_ms': 10000,
+      'grpc.keepalive_timeout_ms': 3000,
+      // Node refuses an IP address as the name of a TLS server. "cairn cluster new" gives this
+      // name to each member, and to no client.
+      'grpc.ssl_target_name_override': 'localhost',
+    },
   });
 
   // A transaction: write the key only if it does not exist.
