@@ -1,0 +1,21 @@
+//go:build linux && !race
+
+package rawio
+
+import (
+	"syscall"
+	"unsafe"
+)
+
+func read(fd int, b []byte) (int, error) { return rawCall(syscall.SYS_READ, fd, b) }
+
+func write(fd int, b []byte) (int, error) { return rawCall(syscall.SYS_WRITE, fd, b) }
+
+func rawCall(number uintptr, fd int, b []byte) (int, error) {
+	n, _, errno := syscall.RawSyscall(number, uintptr(fd),
+		uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
+	if errno != 0 {
+		return 0, errno
+	}
+	return int(n), nil
+}
