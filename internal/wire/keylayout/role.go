@@ -19,7 +19,7 @@ const (
 	RoleMark     Role = "drain mark"   // takes an instance out of its service
 	RoleLock     Role = "lock"         // holds, or waits for, a lock or an election
 	RoleTask     Role = "task"         // of a queue, also one that is set aside
-	RoleClaim    Role = "claim"        // a worker's hold on a task, or the count of its attempts
+	RoleClaim    Role = "claim"        // a hold on a task, its attempts or failure, a queue's pause
 	RoleJob      Role = "job's record" // the last run of "cairn lock --once-per"
 
 	RoleRecord Role = "instance's record" // what an instance of "cairn run" says about itself
@@ -79,6 +79,9 @@ func roleWithoutLease(key, value string) Role {
 	case strings.HasSuffix(folder, CounterInfix): // before the tasks: it ends with the ID of one
 		return RoleClaim
 	case folder != "" && IsTaskID(key[len(folder):]): // a task may have any value
+		if isQueueRecord(key) {
+			return RoleClaim
+		}
 		return RoleTask
 	case isJobRecord(key, value):
 		return RoleJob
