@@ -13,6 +13,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
 )
 
 // mostFound bounds a list.
@@ -21,7 +22,7 @@ const mostFound = 500
 // Found is the last run under one lock.
 type Found struct {
 	Name string `json:"name"`
-	*Record
+	*jobrecord.Record
 }
 
 // Find returns the last runs under the locks whose keys begin with a prefix. more says that the
@@ -40,7 +41,7 @@ func Find(ctx context.Context, c *client.Client, prefix string) (_ []Found, more
 	var found []Found
 	for _, name := range names {
 		switch r, _, err := Read(ctx, c, name); {
-		case errors.Is(err, ErrUnreadable), errors.Is(err, rpctypes.ErrPermissionDenied):
+		case errors.Is(err, jobrecord.ErrUnreadable), errors.Is(err, rpctypes.ErrPermissionDenied):
 			// A key of somebody else.
 		case err != nil:
 			return nil, false, err
@@ -58,12 +59,12 @@ func searchNames(
 	keys := client.OpGet(prefix, client.WithPrefix())
 	batches, err := inspectpb.NewInspectClient(c.ActiveConnection()).Search(ctx,
 		&inspectpb.SearchRequest{Key: keys.KeyBytes(), RangeEnd: keys.RangeBytes(),
-			Text: regexp.QuoteMeta(Suffix) + "$", Regexp: true, Limit: mostFound})
+			Text: regexp.QuoteMeta(jobrecord.Suffix) + "$", Regexp: true, Limit: mostFound})
 	for err == nil {
 		var batch *inspectpb.SearchBatch
 		batch, err = batches.Recv()
 		for _, hit := range batch.GetHits() {
-			if name, ok := strings.CutSuffix(string(hit.Row.Key), Suffix); ok {
+			if name, ok := strings.CutSuffix(string(hit.Row.Key), jobrecord.Suffix); ok {
 				names = append(names, name)
 			}
 		}
@@ -82,7 +83,7 @@ func scanNames(
 		if err != nil {
 			return nil, false, err
 		}
-		if name, ok := strings.CutSuffix(string(kv.Key), Suffix); ok {
+		if name, ok := strings.CutSuffix(string(kv.Key), jobrecord.Suffix); ok {
 			if len(names) == mostFound {
 				return names, true, nil
 			}

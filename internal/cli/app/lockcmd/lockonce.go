@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/app/lastrun"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
 )
 
 // recordWithin is the time that a holder gets to store its record. Until then, a caller does not
@@ -28,7 +29,7 @@ type periodicJob struct {
 	*frame.Session
 	*lockRequest
 	c    *client.Client
-	last *lastrun.Record // as it was read last
+	last *jobrecord.Record // as it was read last
 }
 
 func lockOncePerPeriod(
@@ -84,9 +85,9 @@ func (j *periodicJob) lockAndRun(ctx context.Context) error {
 // awaitStart reports whether a run of the present period has begun after a revision. It is only a
 // shortcut: the holder of the lock reads the record again.
 func awaitStart(ctx context.Context, c *client.Client, r lockRequest, rev int64) bool {
-	for range c.Watch(ctx, r.name+lastrun.Suffix, client.WithRev(rev+1)) {
+	for range c.Watch(ctx, r.name+jobrecord.Suffix, client.WithRev(rev+1)) {
 		last, _, err := lastrun.Read(ctx, c, r.name)
-		if err == nil && lastrun.Judge(last, time.Now(), r.period) != lastrun.Due {
+		if err == nil && jobrecord.Judge(last, time.Now(), r.period) != jobrecord.Due {
 			return true
 		}
 	}
@@ -95,7 +96,7 @@ func awaitStart(ctx context.Context, c *client.Client, r lockRequest, rev int64)
 
 func (j *periodicJob) awaitPeriod(ctx context.Context) error {
 	for {
-		early := lastrun.Early(time.Now(), j.period)
+		early := jobrecord.Early(time.Now(), j.period)
 		if early == 0 {
 			return nil
 		}
@@ -112,7 +113,7 @@ func (j *periodicJob) due(ctx context.Context) (now time.Time, rev int64, err er
 		return err
 	})
 	now = time.Now()
-	if err == nil && lastrun.Judge(j.last, now, j.period) != lastrun.Due {
+	if err == nil && jobrecord.Judge(j.last, now, j.period) != jobrecord.Due {
 		err = errStarted
 	}
 	return now, rev, err
@@ -137,7 +138,7 @@ func (j *periodicJob) begin(
 		return nil, err
 	}
 	var run *lastrun.Run
-	record := lastrun.Record{Machine: machine, Started: now, Holder: h.mutex.Key()}
+	record := jobrecord.Record{Machine: machine, Started: now, Holder: h.mutex.Key()}
 	err = frame.Retry(ctx, func() (err error) {
 		run, err = lastrun.Begin(ctx, j.c, j.name, record, h.Owner(), rev)
 		return err
@@ -167,9 +168,9 @@ func resultOf(r supervise.Result, failure error) string {
 	case failure != nil:
 		return failure.Error()
 	case !r.Done():
-		return lastrun.Stopped
+		return jobrecord.Stopped
 	}
-	return lastrun.OK
+	return jobrecord.OK
 }
 
 // explainSkip writes to standard error, because standard output belongs to the command.
@@ -178,12 +179,12 @@ func (j *periodicJob) explainSkip() error {
 	run := fmt.Sprintf("%s started %s at %s (result: %s)", words.Shown(j.last.Machine),
 		words.Shown(j.name), j.last.Started.UTC().Format(time.RFC3339), words.Shown(j.last.Result))
 	ahead := j.last.Started.Sub(now).Round(time.Second)
-	switch lastrun.Judge(j.last, now, j.period) {
-	case lastrun.FarAhead:
+	switch jobrecord.Judge(j.last, now, j.period) {
+	case jobrecord.FarAhead:
 		return fmt.Errorf("%s, which is %v ahead of this machine's clock. The command cannot "+
 			"start here before then. Set the clocks right. If that time is wrong, also run: %s",
-			run, ahead, j.Command("del", []string{j.name + lastrun.Suffix}, ""))
-	case lastrun.Ahead:
+			run, ahead, j.Command("del", []string{j.name + jobrecord.Suffix}, ""))
+	case jobrecord.Ahead:
 		run += fmt.Sprintf(", which is %v ahead of this machine's clock", ahead)
 	}
 	_, _ = fmt.Fprintf(j.Stderr, "Skipped: %s.\n", run)

@@ -1,4 +1,4 @@
-package lastrun
+package jobrecord
 
 import (
 	"os"
@@ -78,16 +78,16 @@ func TestStoredRecordsKeepTheirMeaning(t *testing.T) {
 	} {
 		stored, err := os.ReadFile(filepath.Join("testdata", file))
 		require.NoError(t, err)
-		r, err := parse("job"+Suffix, stored)
+		r, err := Parse("job"+Suffix, stored)
 		require.NoError(t, err, file)
 		require.Equal(t, want, *r, file)
-		require.Equal(t, string(stored), encode(want), file)
+		require.Equal(t, string(stored), want.Encode(), file)
 	}
 }
 
 func TestOtherValuesAreNoRecords(t *testing.T) {
 	for _, other := range []string{"", "yesterday", "{}", "null", `{"version":2}`} {
-		_, err := parse("job"+Suffix, []byte(other))
+		_, err := Parse("job"+Suffix, []byte(other))
 		require.ErrorIs(t, err, ErrUnreadable, other)
 	}
 }

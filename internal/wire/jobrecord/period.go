@@ -1,4 +1,4 @@
-package lastrun
+package jobrecord
 
 import "time"
 
