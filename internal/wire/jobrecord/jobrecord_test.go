@@ -16,7 +16,6 @@ func at(t *testing.T, text string) time.Time {
 }
 
 func TestJudge(t *testing.T) {
-	const day = 24 * time.Hour
 	for _, c := range []struct {
 		why    string
 		last   string
@@ -71,10 +70,14 @@ func TestOnlyTheEndOfAPeriodIsEarly(t *testing.T) {
 // The files have the values of version 1. They must not change: each later release reads them.
 func TestStoredRecordsKeepTheirMeaning(t *testing.T) {
 	started, ended := at(t, "05T10:00:00Z"), at(t, "05T10:00:07Z")
+	run := func(ended time.Time, result string) Record {
+		return Record{Version: 1, Machine: "web-1", Started: started, Ended: ended, Result: result,
+			Holder: "job/694d"}
+	}
 	for file, want := range map[string]Record{
-		"last-run-1-begun.json":   {1, "web-1", started, time.Time{}, "", "job/694d"},
-		"last-run-1-ended.json":   {1, "web-1", started, ended, "exit status 3", "job/694d"},
-		"last-run-1-stopped.json": {1, "web-1", started, ended, Stopped, "job/694d"},
+		"last-run-1-begun.json":   run(time.Time{}, ""),
+		"last-run-1-ended.json":   run(ended, "exit status 3"),
+		"last-run-1-stopped.json": run(ended, Stopped),
 	} {
 		stored, err := os.ReadFile(filepath.Join("testdata", file))
 		require.NoError(t, err)

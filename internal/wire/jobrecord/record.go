@@ -18,7 +18,12 @@ import (
 // it, too.
 const Suffix = keylayout.JobSuffix
 
-const version = 1
+const (
+	// version is the one that a reader must know. A machine that does not know it runs no job.
+	version = 1
+	// minor counts the additions that an earlier reader can ignore.
+	minor = 1
+)
 
 // The results of a run, beside the failures of its command.
 const (
@@ -31,6 +36,7 @@ const (
 // Record is the last run under a lock. Its times are those of the runner's clock.
 type Record struct {
 	Version int       `json:"version"`
+	Minor   int       `json:"minor,omitzero"`
 	Machine string    `json:"machine"`
 	Started time.Time `json:"started"`
 	Ended   time.Time `json:"ended,omitzero"`
@@ -38,7 +44,27 @@ type Record struct {
 	Result string `json:"result,omitempty"`
 	// Holder is the runner's key in the lock.
 	Holder string `json:"holder"`
+
+	// The other fields come with the minor version 1. A runner that does not know them drops them.
+
+	PeriodSeconds float64 `json:"period_seconds,omitzero"`
+	// LastOK is the last of the earlier runs that has succeeded.
+	LastOK Span `json:"last_ok,omitzero"`
+	// Failures counts the earlier runs in a row that have failed. LastFailure is the newest result.
+	Failures    int    `json:"failures,omitzero"`
+	LastFailure string `json:"last_failure,omitzero"`
+	// Pauses are recent times between two starts that were longer than the period. They tell the
+	// nights and weekends of the schedule.
+	Pauses []Span `json:"pauses,omitempty"`
 }
+
+// Span is a stretch of time.
+type Span struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+func (s Span) length() time.Duration { return s.To.Sub(s.From) }
 
 // ErrUnreadable means that the key of a record has another value.
 var ErrUnreadable = errors.New("is no record of a run that this release can read")
@@ -60,4 +86,16 @@ func (r Record) Encode() string {
 	r.Started, r.Ended = r.Started.UTC(), r.Ended.UTC()
 	value, _ := json.Marshal(r) // it fails only for a year beyond 9999
 	return string(value)
+}
+
+// ResultIf returns the result, also of a run that has stored none. isHeld says whether the key in
+// Holder exists.
+func (r *Record) ResultIf(isHeld bool) string {
+	switch {
+	case r.Result != "":
+		return r.Result
+	case isHeld:
+		return Running
+	}
+	return Unknown
 }
