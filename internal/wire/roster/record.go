@@ -31,8 +31,12 @@ const (
 	Ended     State = "ended"
 )
 
-// CauseStopped is the cause of an instance that has ended because it was told to.
-const CauseStopped = "it was stopped"
+// These are the causes of an instance that has ended. Readers tell a crash by them.
+const (
+	CauseStopped = "it was stopped"          // it was told to end
+	CauseEnded   = "the program has ended: " // by itself. CleanExit follows, or its failure
+	CleanExit    = "exit status 0"
+)
 
 // Step is the part of an instance in a rollout. It is empty while the instance has none.
 type Step string

@@ -1,0 +1,29 @@
+package overview
+
+import "time"
+
+// ProblemKind says what is wrong. The values are stable: metrics and JSON have them.
+type ProblemKind string
+
+// These are the kinds.
+const (
+	InstancesLost ProblemKind = "instances_lost"
+	RolloutHalted ProblemKind = "rollout_halted"
+	JobFailed     ProblemKind = "job_failed"
+	JobOverdue    ProblemKind = "job_overdue"
+	JobHangs      ProblemKind = "job_hangs"
+	TasksOld      ProblemKind = "tasks_old"
+	TasksSetAside ProblemKind = "tasks_set_aside"
+)
+
+// Problem is something that needs a person. A name has at most one of each kind.
+type Problem struct {
+	Kind  ProblemKind `json:"kind"`
+	Name  string      `json:"name"`           // of the service, the job or the queue
+	Count int         `json:"count"`          // of instances, failed runs or tasks; at least 1
+	Since time.Time   `json:"since,omitzero"` // zero if the keys do not tell
+	// Text says in English what is wrong, and Advice what ends it. Both are whole sentences that
+	// are safe for a terminal. Advice has no command: only its reader knows how to connect.
+	Text   string `json:"text"`
+	Advice string `json:"advice"`
+}
