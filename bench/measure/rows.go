@@ -65,6 +65,7 @@ func scenes(p *Plan) []*scene {
 		farScene(p),
 		idleStreamsScene(p),
 		jsonScene(loadPage),
+		waitsScene(),
 		v2Scene(p),
 		kubernetesScene(p),
 		pagedListsScene(p),

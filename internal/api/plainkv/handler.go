@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -37,7 +38,8 @@ type Config struct {
 // ".." can be part of a key.
 type Handler struct {
 	Config
-	turns memory.Pool // of the reads that follow a wait
+	turns   memory.Pool // of the reads that follow a wait
+	watches sharedWatches
 }
 
 // New returns a handler.
@@ -45,20 +47,27 @@ func New(cfg Config) *Handler {
 	// So many responses of the largest size are a sixteenth of the memory limit.
 	const turns = 20
 	size := turns * readCopies * cfg.Memory.SmallResponse()
-	return &Handler{Config: cfg, turns: memory.Pool{Size: size}}
+	return &Handler{Config: cfg, turns: memory.Pool{Size: size},
+		watches: sharedWatches{byID: map[watchID]*sharedWatch{}}}
+}
+
+// sender makes calls in the name of the sender of a request.
+type sender struct {
+	ctx    context.Context // has the credentials
+	local  rpc.Local
+	caller rpc.Caller // each call gets a copy
 }
 
 // exchange is one request and its response.
 type exchange struct {
 	*request
+	sender
 	handler *Handler
 	w       http.ResponseWriter
-	ctx     context.Context // has the credentials of the sender
-	local   rpc.Local
-	sender  rpc.Caller // each call gets a copy
 
 	headBytes int64
-	charged   int64 // to Config.Watchers, from the start of a wait to the end of its response
+	charged   int64             // to Config.Watchers, from the start of a wait to the end of its response
+	shared    *pb.RangeResponse // was read after the change, for all of its waits. None may change it
 }
 
 // ServeHTTP implements http.Handler.
@@ -96,14 +105,14 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *Handler) newExchange(w http.ResponseWriter, r *http.Request, q *request) *exchange {
-	x := &exchange{request: q, handler: h, w: w, local: rpc.Local{Server: h.Server},
-		headBytes: sizeOfHead(r)}
-	x.sender = rpc.Caller{Address: r.RemoteAddr, Interrupt: func() {
+	x := &exchange{request: q, handler: h, w: w, headBytes: sizeOfHead(r)}
+	x.local = rpc.Local{Server: h.Server}
+	x.caller = rpc.Caller{Address: r.RemoteAddr, Interrupt: func() {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now()) // some writers have none
 	}}
 	md := metadata.MD{}
 	if name, password, ok := r.BasicAuth(); ok {
-		x.sender.Login = url.UserPassword(name, password)
+		x.caller.Login = url.UserPassword(name, password)
 		md.Set("token", access.PasswordToken)
 	} else if token := r.Header.Get("Authorization"); token != "" {
 		md.Set("token", token)
@@ -123,17 +132,17 @@ func (x *exchange) end() {
 const maxTries = 5
 
 // call makes one call. The memory of its response stays reserved until use returns. use may be nil.
-func (x *exchange) call(method string, request, response any, maxResponse int, use func()) error {
+func (s *sender) call(method string, request, response any, maxResponse int, use func()) error {
 	for try := 1; ; try++ {
-		caller := x.sender
+		caller := s.caller
 		caller.MaxResponse = maxResponse
-		err := x.local.Invoke(rpc.WithCaller(x.ctx, &caller), method, request, response)
+		err := s.local.Invoke(rpc.WithCaller(s.ctx, &caller), method, request, response)
 		if err == nil && use != nil {
 			use()
 		}
 		caller.End()
 		// Such a call has had no effect, and a sender with a password has no token to replace.
-		if !says(err, wire.ErrAuthOldRevision) || x.sender.Login == nil || try == maxTries {
+		if !says(err, wire.ErrAuthOldRevision) || s.caller.Login == nil || try == maxTries {
 			return err
 		}
 	}

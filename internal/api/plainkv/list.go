@@ -53,7 +53,7 @@ func itemOf(kv *mvccpb.KeyValue) listItem {
 }
 
 func (x *exchange) serveList() error {
-	q := &pb.RangeRequest{Key: []byte(max(x.key, "\x00")), Revision: x.revision,
+	q := &pb.RangeRequest{Key: []byte(max(x.key, "\x00")), Revision: x.revision, Limit: x.limit,
 		RangeEnd: []byte(client.GetPrefixRangeEnd(x.key))}
 	if x.after != "" {
 		q.Key = []byte(x.after + "\x00")
@@ -66,7 +66,7 @@ func (x *exchange) serveList() error {
 	}
 
 	// Only the member knows the sizes of the values, so a page that is too large is read again.
-	for q.Limit = x.limit; ; q.Limit = max(1, q.Limit/4) {
+	for ; ; q.Limit = max(1, q.Limit/4) {
 		most := maxPageBytes
 		if q.Limit == 1 {
 			most = 0
@@ -94,7 +94,7 @@ func (x *exchange) awaitListChange(q *pb.RangeRequest) (respond bool, _ error) {
 	}
 	switch {
 	case !x.ifNoMatch.given, x.ifNoMatch.any:
-		_, err := x.awaitChange(q.Key, q.RangeEnd, now.Header.Revision, x.wait)
+		_, err := x.awaitChange(q, now.Header.Revision, x.wait)
 		return true, err
 	case len(x.ifNoMatch.revisions) == 0:
 		return true, nil // the client has no list yet
@@ -104,7 +104,7 @@ func (x *exchange) awaitListChange(q *pb.RangeRequest) (respond bool, _ error) {
 	if seen > now.Header.Revision {
 		return true, nil // the client has a list of another history
 	}
-	changed, err := x.awaitChange(q.Key, q.RangeEnd, seen, x.wait)
+	changed, err := x.awaitChange(q, seen, x.wait)
 	if err == nil && !changed {
 		x.w.Header().Set("ETag", etag(seen))
 		x.w.WriteHeader(http.StatusNotModified)

@@ -37,11 +37,11 @@ func (q *request) waitFor(revision int64) time.Duration {
 }
 
 func (x *exchange) serveKey() error {
-	key := []byte(x.key)
+	q := &pb.RangeRequest{Key: []byte(x.key)}
 	if x.wait > 0 {
 		now, err := x.probe()
 		if timeout := x.waitFor(modRevision(now)); err == nil && timeout > 0 {
-			_, err = x.awaitChange(key, nil, now.Header.Revision, timeout)
+			_, err = x.awaitChange(q, now.Header.Revision, timeout)
 		}
 		if err != nil {
 			return err
@@ -49,7 +49,7 @@ func (x *exchange) serveKey() error {
 	}
 
 	var refused error
-	err := x.read(&pb.RangeRequest{Key: key}, 0, func(r *pb.RangeResponse) {
+	err := x.read(q, 0, func(r *pb.RangeResponse) {
 		refused = x.respondWith(r)
 	})
 	if err != nil {

@@ -3,16 +3,13 @@ package plainkv
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
@@ -26,11 +23,8 @@ const (
 	readCopies = 3
 )
 
-var (
-	errWaitIsOver = errors.New("the wait is over")
-	errNoMemory   = refusal{http.StatusTooManyRequests,
-		"the member has no memory for more waits: ask another one, or raise --memory-limit"}
-)
+var errNoMemory = refusal{http.StatusTooManyRequests,
+	"the member has no memory for more waits: ask another one, or raise --memory-limit"}
 
 // sizeOfHead returns the bytes of the URL and the headers, which stay in memory with the request.
 func sizeOfHead(r *http.Request) int64 {
@@ -44,9 +38,9 @@ func sizeOfHead(r *http.Request) int64 {
 	return int64(size)
 }
 
-// awaitChange waits for a change after a revision, until the timeout.
+// awaitChange waits for a change of the keys of q after a revision, until the timeout.
 func (x *exchange) awaitChange(
-	key, end []byte, after int64, timeout time.Duration,
+	q *pb.RangeRequest, after int64, timeout time.Duration,
 ) (mayHaveChanged bool, _ error) {
 	// A quarter of the pool stays for the watches of other clients.
 	pool, size := x.handler.Watchers, waitBytes+x.headBytes
@@ -56,39 +50,32 @@ func (x *exchange) awaitChange(
 	}
 	x.charged = size
 
-	// With a deadline, the member would count each quiet wait as a call that has failed.
-	ctx, cancel := context.WithCancelCause(x.ctx)
-	defer cancel(nil)
-	defer time.AfterFunc(timeout, func() { cancel(errWaitIsOver) }).Stop()
-	// A member without a leader hears of no change, so it must end the wait.
-	ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.MetadataRequireLeaderKey,
-		rpctypes.MetadataHasLeader)
-	caller := x.sender
-	caller.MaxResponse = smallRead // a large event wakes each wait without a copy of its value
-	defer caller.End()
-	stream, err := pb.NewWatchClient(x.local).Watch(rpc.WithCaller(ctx, &caller))
-	if err != nil {
-		return false, err
-	}
-	create := &pb.WatchCreateRequest{Key: key, RangeEnd: end, StartRevision: after + 1}
-	// Recv returns the error of Send.
-	_ = stream.Send(&pb.WatchRequest{
-		RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
+	ctx, cancel := context.WithTimeout(x.ctx, timeout)
+	defer cancel()
 	for {
-		r, err := stream.Recv()
+		w := x.handler.watches.join(x, q, after)
+		ended := false
+		select {
+		case <-w.done:
+			ended = true
+		case <-ctx.Done():
+		}
+		x.handler.watches.leave(w)
+
 		switch {
-		case isTooLarge(err):
-			return true, nil
-		case err != nil && errors.Is(context.Cause(ctx), errWaitIsOver):
-			return false, nil
-		case err != nil:
+		case !ended: // the time is over, or the client has left
+			return false, status.FromContextError(x.ctx.Err()).Err()
+		case w.err != nil:
 			// The end of a stream only invites a retry. A read says if the password has changed.
-			probe := &pb.RangeRequest{Key: key, RangeEnd: end, CountOnly: true, Serializable: true}
+			probe := &pb.RangeRequest{Key: q.Key, RangeEnd: q.RangeEnd, CountOnly: true,
+				Serializable: true}
 			refused := x.call(pb.KV_Range_FullMethodName, probe, &pb.RangeResponse{}, 0, nil)
-			return false, cmp.Or(refused, err)
-		case len(r.Events) > 0, r.Canceled: // a compaction cancels, too, and may hide a change
+			return false, cmp.Or(refused, w.err)
+		case w.revision > after:
+			x.shared = w.result
 			return true, nil
 		}
+		// The watch has begun earlier, and has ended at a change that this client knows.
 	}
 }
 
@@ -97,6 +84,10 @@ func (x *exchange) awaitChange(
 // One change ends all waits at once, and the member reserves no memory for a response of a medium
 // size. So these reads take turns, unless they are small.
 func (x *exchange) read(q *pb.RangeRequest, maxResponse int, use func(*pb.RangeResponse)) error {
+	if x.shared != nil {
+		use(x.shared)
+		return nil
+	}
 	r := &pb.RangeResponse{}
 	if x.charged == 0 {
 		return x.call(pb.KV_Range_FullMethodName, q, r, maxResponse, func() { use(r) })

@@ -32,12 +32,13 @@ func TestWaitsStayWithinTheMemoryLimit(t *testing.T) {
 	var refused, served atomic.Int64
 	var clients sync.WaitGroup
 	defer clients.Wait()
-	wait := func() {
+	wait := func(token string) {
 		q, err := http.NewRequestWithContext(testtime.Context(t), http.MethodGet,
 			m.URL()+"/kv/k?wait=10m", nil)
 		if !assert.NoError(t, err) {
 			return
 		}
+		q.Header.Set("Authorization", token) // the worst case: no two waits share a watch
 		r, err := web.RoundTrip(q)
 		if !assert.NoError(t, err) {
 			return
@@ -54,7 +55,7 @@ func TestWaitsStayWithinTheMemoryLimit(t *testing.T) {
 		}
 	}
 	for started := int64(1); started <= waits; started++ {
-		clients.Go(wait)
+		clients.Go(func() { wait(fmt.Sprint(started)) })
 		if started%500 == 0 { // more at once could overflow the backlog of the socket
 			testtime.Until(t, "each request waits or is refused", func() bool {
 				return has(fmt.Sprint("etcd_debugging_mvcc_watcher_total ", started-refused.Load()))
