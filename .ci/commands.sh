@@ -6,7 +6,7 @@
 . test/e2e/packages.sh
 
 export CI=true       # nothing is skipped in silence: see test/e2e/packages.sh
-export CGO_ENABLED=0 # as in the packages. Only the race detector and the step cgo turn it on
+export CGO_ENABLED=0 # as in the packages. Only the race detector and the function cgo turn it on
 # The user's own flags do not count: with -run, for instance, a step would pass without its tests.
 # The linker is faster with fewer collections, and tests need no information for a debugger.
 GOFLAGS="'-toolexec=env GOGC=400' -ldflags=-w"
@@ -141,17 +141,12 @@ cgo() { # the build of "go install" on a machine with a C compiler
 	CGO_ENABLED=0 go test -tags e2e ./test/e2e/single -run 'NoAcknowledgedWrite|Memory'
 }
 
-compat() { # the packages that have no step of their own
+compat() { # the packages that no other line of .ci/run names
 	local packages
 	packages=$(go list -C compat ./... |
-		grep -vE '/compat/(mixed|files|etcdctl|operator|connections|habits)$')
+		grep -vE '/compat/(mixed|files|etcdctl|operator|connections)$')
 	# shellcheck disable=SC2086 # a list of words
 	go test -C compat $packages
-}
-
-connections() { # clients of gRPC and of /kv/, also behind nginx and HAProxy
-	with_cairn test/e2e/plainkv/run.sh
-	with_etcd go test -C compat ./connections -long
 }
 
 yardsticks() { # the comparisons with the versions of etcd that most users have

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Remembers which steps have passed with which inputs: the built program, the step's command, its
-# files, and the tools. The commit is no input, so a result outlives each commit that cannot change
-# it. All clones of a user share the results. Each step has a folder with these files:
+# Remembers which steps have passed with which inputs: all files of the tree, the built program, the
+# step's commands, and the tools. No input is listed by hand, so none can be forgotten. All clones
+# of a user share the results. Each step has a folder with these files:
 #
 #   KEY.passed   the times of a pass with the inputs KEY, and then the tools that it had
 #   KEY.failed   the log of a failure with these inputs
@@ -10,7 +10,7 @@
 # shellcheck disable=SC2154 # the variables of runner.sh and of .ci/run
 
 results=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/results
-tree='' commit='' program_hash='' shared_key=''
+tree='' commit='' program_hash=''
 
 short_hash() { sha256sum | cut -c 1-24; }
 
@@ -24,8 +24,6 @@ read_tree() {
 
 tree_is_unchanged() { [ "$(read_tree "$work/index.now")" = "$tree" ]; }
 
-list_files() { GIT_INDEX_FILE=$work/index git ls-files --stage "$@"; }
-
 # read_inputs builds the program, and reads the inputs that all steps have.
 read_inputs() {
 	local program
@@ -36,20 +34,13 @@ read_inputs() {
 	commit=$(git rev-parse HEAD)
 	program=$(build_program)
 	program_hash=$(sha256sum <"$program" | cut -c 1-12)
-	shared_key=$({ cat "$program" && list_files -- "${private_files[@]/#/:!}"; } | short_hash)
 	list_tools | sort -u >"$work/tools"
 }
 
-keeps_results() { [ "${files_of[$1]}" != - ]; }
+# A round of the search has a new seed each time.
+keeps_results() { [ "${suite_of[$1]}" != search ]; }
 
-# own_key NAME fails if a path of the step matches no file: the step would miss each change there.
-own_key() {
-	local paths
-	read -ra paths <<<"${files_of[$1]}"
-	{ echo "${command_of[$1]}" && list_files --error-unmatch -- "${paths[@]}"; } | short_hash
-}
-
-result_path() { echo "$results/$1/$({ echo "$shared_key" && own_key "$1"; } | short_hash)"; }
+result_path() { echo "$results/$1/$(echo "$tree $program_hash ${command_of[$1]}" | short_hash)"; }
 
 # stored_times NAME prints the times of a pass with today's inputs, or fails. A tool that has been
 # added since then changes no result, because each step installs more tools.

@@ -8,7 +8,7 @@ shopt -s inherit_errexit
 
 logs=bin/ci
 declare -a steps=() rows=()
-declare -A suite_of=() lane_of=() budget_of=() files_of=() command_of=() seed_of=() running=()
+declare -A suite_of=() lane_of=() budget_of=() command_of=() seed_of=() running=()
 failed=0 unfinished=0 fresh='' deadline='' stream='' work='' current_suite='' total_budget=-
 given_seed=${SEED:-}
 
@@ -18,14 +18,13 @@ suite() {
 	[ $# = 1 ] || budget_of[$1]=$(($2 * 60))
 }
 
-# step NAME LANE MINUTES 'FILES' COMMAND... declares a step. A lane runs one step at a time:
+# step NAME LANE MINUTES COMMAND... declares a step. A lane runs one step at a time:
 #
 #   real    for tests of processes. Go runs two of them at once, and compiles only between packages
 #   idle    for work without a real clock. It gets only the processor time that "real" leaves
 #   alone   takes both lanes, for tests that have a real clock and need all processors
 #
 # MINUTES is the budget, in real time beside the other lane, on two cores with a filled build cache.
-# FILES are git's patterns for the step's own tests and files. With "-", no result is stored.
 step() {
 	[ -z "${suite_of[$1]:-}" ] || die "two steps have the name $1"
 	[[ $2 =~ ^(real|idle|alone)$ ]] || die "the step $1 needs the lane real, idle or alone"
@@ -33,9 +32,11 @@ step() {
 	suite_of[$1]=$current_suite
 	lane_of[$1]=$2
 	budget_of[$1]=$(($3 * 60))
-	files_of[$1]=$4
-	printf -v "command_of[$1]" '%q ' "${@:5}"
+	also "${@:4}"
 }
+
+# also COMMAND... adds a command to the last step. It runs even if an earlier one has failed.
+also() { command_of[${steps[-1]}]+=$(printf '%q ' "$@")$'\n'; }
 
 die() {
 	echo "$*" >&2
@@ -106,7 +107,21 @@ perform() (
 	real) one_package_at_a_time ;;
 	idle) chrt --idle --pid 0 $BASHPID ;;
 	esac
-	eval "${command_of[$1]}"
+	local commands command began status failures=0
+	mapfile -t commands < <(printf %s "${command_of[$1]}")
+	for command in "${commands[@]}"; do
+		began=$SECONDS
+		set +e # a "||" would turn -e off in the command, too
+		(
+			set -e
+			eval "$command"
+		)
+		status=$?
+		set -e
+		[ $status = 0 ] || failures=$((failures + 1))
+		echo "--- exit status $status after $((SECONDS - began)) s: $command"
+	done
+	[ $failures = 0 ]
 )
 
 # begin NAME starts a step in a process group of its own. Its ID is NAME, or NAME.SEED in a search.
@@ -304,7 +319,6 @@ interrupted() {
 }
 
 prepare() {
-	local name
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
 	trap interrupted INT TERM HUP
@@ -312,10 +326,6 @@ prepare() {
 	find "$logs" -mindepth 1 -maxdepth 1 ! -name findings -mtime +7 -exec rm -rf {} +
 
 	read_inputs
-	for name in "${steps[@]}"; do
-		keeps_results "$name" || continue
-		own_key "$name" >/dev/null || die "correct the files of the step $name in .ci/run"
-	done
 }
 
 report() {

@@ -14,15 +14,13 @@ export GIT_{AUTHOR,COMMITTER}_NAME=t GIT_{AUTHOR,COMMITTER}_EMAIL=t@localhost
 commit() { git add -A && git commit -qm x --allow-empty; }
 
 echo /bin/ >.gitignore
-mkdir .ci tests
-touch source harness guide.md .ci/commands tests/{broken,small,large,other,first,second}
+touch source harness guide.md
 echo 'go 1' >"$TRACE.tools"
 cat >run <<'END'
 #!/usr/bin/env bash
 set -euo pipefail
 . "$CI_DIR/runner.sh"
 . "$CI_DIR/../test/testtime/wait.sh"
-private_files=('*.md' tests source)
 build_program() { [ -z "${BAD_SOURCE:-}" ]; sed '/^#/d' source >bin/program; echo bin/program; }
 list_tools() { cat "$TRACE.tools"; }
 note() { echo "$1" >>"$TRACE" && echo "output of $1"; }
@@ -41,35 +39,37 @@ sleep() {
 	if [ -s "$TRACE.pid" ] || [ -d bin/ci/findings ]; then SECONDS=$((SECONDS + 3600)); fi
 }
 suite change 2
-step broken real 1 tests/broken breaks
-step small real "${MINUTES:-1}" tests/small built small ${ARGUMENT:-}
-step other idle 1 tests/other built other
-[ -z "${ALONE:-}" ] || step whole alone 1 - true
+step broken real 1 breaks
+step small real "${MINUTES:-1}" built small ${ARGUMENT:-}
+step other idle 1 built other
+[ -z "${ALONE:-}" ] || step whole alone 1 true
 suite release 3
-step large real 1 tests/large built large
+step large real 1 built large
 suite nightly 12
-step first real 1 'tests/first .ci' at_night first
-step second real 10 tests/second at_night second
+step first real 1 at_night first
+step second real 10 at_night second
 suite search
-[ -z "${SEARCH:-}" ] || step finds real 1 - finds
-step slow idle 1000 - note slow
+[ -z "${SEARCH:-}" ] || step finds real 1 finds
+step slow idle 1000 note slow
 suite named
-step writes real 1 - cp run harness
-step hangs real 1 - hangs
-step killed real 1 - kill -KILL 0 # its own process group
-step left real 1 - meets left right
-step right idle 1 - meets right left
-step user1 real 1 - bad_build
-step user2 idle 1 - bad_build
-step user3 real 1 - goes_on
-step late real 0 - sleep 1.1
-step policy idle 1 - bash -c 'chrt --pid $$'
-step settings real 1 - eval 'echo "fresh=$fresh flags=${GOFLAGS:-}"'
+step writes real 1 cp run harness
+step hangs real 1 hangs
+step killed real 1 kill -KILL 0 # its own process group
+step left real 1 meets left right
+step right idle 1 meets right left
+step user1 real 1 bad_build
+step user2 idle 1 bad_build
+step user3 real 1 goes_on
+step joined real 1 breaks
+also note 'two words'
+step late real 0 sleep 1.1
+step policy idle 1 bash -c 'chrt --pid $$'
+step settings real 1 eval 'echo "fresh=$fresh flags=${GOFLAGS:-}"'
 suite lanes
 for n in 1 2; do
-	step real$n real 1 - holds real
-	step alone$n alone 1 - holds real idle
-	step idle$n idle 1 - holds idle
+	step real$n real 1 holds real
+	step alone$n alone 1 holds real idle
+	step idle$n idle 1 holds idle
 done
 main "$@"
 END
@@ -104,6 +104,8 @@ prints '^in all +[0-9]+ +120 '
 prints '^output of small$'
 runs 1 'breaks breaks' user1 user2
 runs 0 'refused refused' user3
+runs 1 'breaks two words' joined
+prints '^--- exit status 1 after [0-9]+ s: breaks'
 runs 1 'breaks build large' release
 runs 0 'build small' small small
 prints '^output of small$'
@@ -135,22 +137,19 @@ touch "$TRACE.repaired"
 everything='after breaks build other small'
 runs 0 "$everything" --fresh
 
-# A result outlives what cannot change it, and holds in another clone.
-echo more >>guide.md
-echo more >>tests/large
-echo '# a comment' >>source
+# A result outlives a commit and a new tool, and holds in another clone.
 echo 'jq 1' >>"$TRACE.tools"
 commit
 git clone -q . ../clone
 (cd ../clone && runs 0 '')
 
-# Each kind of input repeats a step: program, own file, command, shared file, new file and tool.
+# Each kind of input repeats a step: program, file, mode, command, new file and tool.
 echo more >>source
 runs 0 "$everything"
-echo more >>tests/small
-runs 0 'build small'
-chmod +x tests/small
-runs 0 'build small'
+echo more >>guide.md
+runs 0 "$everything"
+chmod +x guide.md
+runs 0 "$everything"
 ARGUMENT=-long runs 0 'build small'
 git update-index --assume-unchanged harness
 echo more >>harness
@@ -161,10 +160,6 @@ runs 0 "$everything"
 sed -i 's/go 1/go 2/' "$TRACE.tools"
 runs 0 "$everything"
 commit
-rm tests/large
-runs 2 ''
-prints 'correct the files of the step large'
-git checkout -q tests
 
 # A tool that a step installs is an input of that step.
 INSTALL='helm 3' runs 0 'build small' small
@@ -176,11 +171,11 @@ touch -d '32 days ago' "$XDG_CACHE_HOME"/cairn/results/small/*
 runs 0 'build small'
 
 # A pass does not count if the tree has changed meanwhile.
-echo more >>tests/small
+echo more >>guide.md
 runs 1 'build small' writes small
 prints 'the tree has changed'
 git checkout -q harness
-runs 0 'build small'
+runs 0 "$everything"
 
 # An interrupt ends all processes of a step, and keeps what has passed.
 for signal in INT TERM; do

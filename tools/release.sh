@@ -3,7 +3,7 @@
 #
 # Makes a release: see docs/contributing/release.md. It works in a working tree of its
 # own, so the branch and the tags change only when all steps have passed. It pushes nothing.
-# Another attempt repeats only the checks that have no stored result.
+# Another attempt with the same files repeats only the checks that have not passed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -26,16 +26,15 @@ cat >.ci/run <<'END'
 #!/usr/bin/env bash
 set -euo pipefail
 . .ci/runner.sh
-private_files=('*.md' deploy)
 build_program() { echo internal/base/buildinfo/buildinfo.go; }
 list_tools() { echo go; }
 note() { echo "$1" >>"$TRACE"; [ "$1" != "$FAIL" ]; }
 suite change 1
-step short real 1 Makefile note short
+step short real 1 note short
 suite release 2
-step long real 1 Makefile note long
+step long real 1 note long
 suite nightly 1
-step chart real 1 deploy note chart
+step chart real 1 note chart
 main "$@"
 END
 chmod +x .ci/run
@@ -95,7 +94,7 @@ says '^chart +passed with this program'
 test -s "$logs/long.failed"
 echo 'Another line.' >>CHANGELOG.md
 git commit -qam third
-attempt promises long
+attempt promises 'short long'
 attempt records ''
 MAKEFLAGS=--ignore-errors attempt promises ''
 GNUMAKEFLAGS=--ignore-errors attempt promises ''

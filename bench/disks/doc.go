@@ -48,7 +48,7 @@
 //   - syncs: a new cluster, with its files in memory. A seccomp filter delays each fsync and
 //     fdatasync, and there is no other limit. With "then", the disks slow down after 3 of the 15 s.
 //
-// .ci/run power-cuts uses the same disks with ext4 and XFS. A cut loses the page cache, and a
+// .ci/run sick uses the same disks with ext4 and XFS. A cut loses the page cache, and a
 // random half of the blocks that the disk has not flushed. Members must come back with each
 // acknowledged write, also after a cut during compactions and defragmentations. As a control, etcd
 // with --unsafe-no-fsync must fail that check.

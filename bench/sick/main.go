@@ -134,7 +134,7 @@ func run(cairn, etcd string) error {
 	}
 	version, err := exec.Command(etcd, "--version").Output()
 	if cairn == "" || err != nil && !*alone {
-		return errors.New("sick: set CAIRN_PROGRAM and ETCD_PROGRAM, or use `.ci/run sick-targets`")
+		return errors.New("sick: set CAIRN_PROGRAM and ETCD_PROGRAM, or use `.ci/run timings`")
 	}
 	if err := faultlab.Isolate(); err != nil {
 		return err

@@ -25,7 +25,7 @@ var cairn, etcd = os.Getenv("CAIRN_BIN"), os.Getenv("ETCD_PROGRAM")
 
 func TestMain(m *testing.M) {
 	if cairn == "" || etcd == "" {
-		fmt.Println("SKIP: use `.ci/run habits`")
+		fmt.Println("SKIP: use `.ci/run compat`")
 		return
 	}
 	if err := faultlab.Isolate(); err != nil {

@@ -110,7 +110,7 @@ func (c cCoreConn) Invoke(ctx context.Context, method string, request, response 
 // newGoZeroApp registers and discovers instances. It has no view of single responses.
 func newGoZeroApp(s *site, a *application, addrs []string) round {
 	program := os.Getenv("GOZERO_PROGRAM")
-	require.NotEmpty(s.t, program, "use `.ci/run procedures`")
+	require.NotEmpty(s.t, program, "use `.ci/run libraries`")
 	// go-zero does not start while one of its endpoints is down. It finds a new member by itself.
 	addrs = addrs[:min(len(addrs), len(s.Members))]
 	command := []string{program, "-endpoints", strings.Join(addrs, ","), "-service", a.name}

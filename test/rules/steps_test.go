@@ -3,6 +3,7 @@
 package rules
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,9 +16,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// maxSteps is what one maintainer can keep in mind.
+const maxSteps = 40
+
+type ciCommand []string
+
 type ciStep struct {
-	suite   string
-	command []string
+	suite    string
+	commands []ciCommand
 }
 
 // ciSteps returns the steps of .ci/run by their names. Bash expands their variables.
@@ -25,43 +31,44 @@ func ciSteps(t *testing.T) map[string]ciStep {
 	script, err := os.ReadFile(filepath.Join(root, ".ci/run"))
 	require.NoError(t, err)
 	_, declarations, _ := strings.Cut(string(script), "\n. .ci/commands.sh\n")
-	const printer = `suite() { suite=$1; }; step() { echo "$1 $suite ${*:5}"; }; main() { :; };`
+	const printer = `suite() { suite=$1; }; step() { name=$1; also "${@:4}"; }
+		also() { echo "$name $suite $*"; }; main() { :; };`
 	out, err := exec.Command("bash", "-ec", printer+declarations).Output()
 	require.NoError(t, err)
 
 	steps := map[string]ciStep{}
 	for line := range strings.Lines(string(out)) {
 		words := strings.Fields(line)
-		steps[words[0]] = ciStep{words[1], words[2:]}
+		steps[words[0]] = ciStep{words[1], append(steps[words[0]].commands, words[2:])}
 	}
 	require.NotEmpty(t, steps)
 	return steps
 }
 
 // flag returns the value of a flag of "go test", or "".
-func (s ciStep) flag(name string) string {
-	for i, word := range s.command {
+func (c ciCommand) flag(name string) string {
+	for i, word := range c {
 		if word == "-"+name || word == "-test."+name {
-			return s.command[i+1]
+			return c[i+1]
 		}
 	}
 	return ""
 }
 
-// runs reports whether the step selects a test by its name, its folder and the tag of its source.
-func (s ciStep) runs(test, dir, source string) bool {
-	matches := func(flag string) bool { return regexp.MustCompile(s.flag(flag)).MatchString(test) }
-	has := func(word string) bool { return slices.Contains(s.command, word) }
+// runs reports whether the command selects a test by its name, its folder and the tag of its source.
+func (c ciCommand) runs(test, dir, source string) bool {
+	matches := func(flag string) bool { return regexp.MustCompile(c.flag(flag)).MatchString(test) }
+	has := func(word string) bool { return slices.Contains(c, word) }
 	tag := regexp.MustCompile(`(?m)^//go:build .*\b(long|e2e)\b`).FindStringSubmatch(source)
 	pkg, inCompat := strings.CutPrefix(dir, "compat/")
 	switch {
-	case !matches("run"), s.flag("skip") != "" && matches("skip"):
+	case !matches("run"), c.flag("skip") != "" && matches("skip"):
 		return false
 	case has(dir + "/run.sh"): // the script sets the tag
 		return true
-	case tag != nil && !strings.Contains(s.flag("tags"), tag[1]):
+	case tag != nil && !strings.Contains(c.flag("tags"), tag[1]):
 		return false
-	case s.command[len(s.command)-1] == "compat": // all packages without a step of their own
+	case c[len(c)-1] == "compat": // all packages that no other command names
 		return inCompat
 	default:
 		return inCompat == has("-C") && (has("./"+pkg) || has("./..."))
@@ -70,7 +77,9 @@ func (s ciStep) runs(test, dir, source string) bool {
 
 func TestEachStepBelongsToACommand(t *testing.T) {
 	known := []string{"change", "release", "nightly", "search", "bench", "internet"}
-	for name, step := range ciSteps(t) {
+	steps := ciSteps(t)
+	assert.LessOrEqual(t, len(steps), maxSteps, "add the command to a step of its subject")
+	for name, step := range steps {
 		assert.Contains(t, known, step.suite, "no command runs the step %s", name)
 	}
 }
@@ -99,7 +108,9 @@ func TestAReleaseChecksEachGuarantee(t *testing.T) {
 			for path, text := range files {
 				missing = slices.DeleteFunc(missing, func(test string) bool {
 					return strings.Contains(text, "\nfunc "+test+"(") &&
-						step.runs(test, filepath.Dir(path), text)
+						slices.ContainsFunc(step.commands, func(c ciCommand) bool {
+							return c.runs(test, filepath.Dir(path), text)
+						})
 				})
 			}
 		}
@@ -124,5 +135,16 @@ func TestThePageSaysWhichStepsAReleaseHasPassed(t *testing.T) {
 				assert.Contains(t, suites, steps[name[1]].suite, "the step %s", name[1])
 			}
 		}
+	}
+}
+
+func TestEachPrintedStepExists(t *testing.T) {
+	out, err := exec.Command("git", "-C", root, "grep", "-ohE", "[`\"]\\.ci/run( [a-z][a-z0-9-]*)+",
+		"--", ":!test/rules").Output()
+	require.NoError(t, err)
+	known := []string{"release", "nightly", "search", "bench", "list", "nightly-results"}
+	known = slices.AppendSeq(known, maps.Keys(ciSteps(t)))
+	for line := range strings.Lines(string(out)) {
+		assert.Subset(t, known, strings.Fields(line)[1:], "%s", line)
 	}
 }

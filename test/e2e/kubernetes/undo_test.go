@@ -26,7 +26,7 @@ var only = flag.String("shops", "", "run only the namespaces that match this exp
 
 func TestMain(m *testing.M) {
 	if os.Getenv("KUBERNETES") == "" {
-		fmt.Println("SKIP: use `.ci/run namespace`")
+		fmt.Println("SKIP: use `.ci/run recovery`")
 		return
 	}
 	os.Exit(process.Main(m))
