@@ -24,6 +24,7 @@ import (
 
 func main() {
 	measure.MakeNoiseIfAsked()
+	measure.ServeGRPCIfAsked()
 	if err := run(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

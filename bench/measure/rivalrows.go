@@ -22,6 +22,7 @@ func rivalScene(p *Plan) *scene {
 	return &scene{rivals: true, rows: []row{
 		{work: fmt.Sprintf("rivals: consistent get, %d clients", p.Writers), onStore: storeGets},
 		{work: fmt.Sprintf("rivals: put, %d clients", p.Writers), onStore: storePuts(p.Writers)},
+		{work: "rivals: put, 8 clients", onStore: storePuts(8)},
 		{work: "rivals: put, 1 client", onStore: storePuts(1)},
 		{work: fmt.Sprintf("rivals: a change reaches %d watchers", p.Watchers),
 			onStore: notification, slow: true},

@@ -66,6 +66,7 @@ func scenes(p *Plan) []*scene {
 		idleStreamsScene(p),
 		jsonScene(loadPage),
 		waitsScene(),
+		grpcServerScene(p),
 		v2Scene(p),
 		kubernetesScene(p),
 		pagedListsScene(p),

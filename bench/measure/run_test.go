@@ -17,6 +17,7 @@ var (
 
 func TestMain(m *testing.M) {
 	MakeNoiseIfAsked()
+	ServeGRPCIfAsked()
 	var err error
 	etcdProgram, cairnProgram, err = process.Build()
 	if err == nil {

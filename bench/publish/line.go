@@ -66,7 +66,7 @@ func (l line) Verdict() string {
 // runs, so they cannot change.
 var metricNames = map[report.Metric]string{
 	report.Memory:     "resident memory",
-	report.Private:    "resident memory without the program's file",
+	report.Private:    "anonymous memory",
 	report.Size:       "largest size of the database",
 	report.Failed:     "failed calls",
 	report.MaxDelay:   "longest delay of a watch",

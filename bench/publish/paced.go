@@ -8,15 +8,15 @@ import (
 )
 
 // pacedMetrics are the columns of the summary's table.
-var pacedMetrics = []report.Metric{report.CPUPerSecond, report.Memory, report.PageCache,
-	report.P99, report.RenewalP99}
+var pacedMetrics = []report.Metric{report.CPUPerSecond, report.Memory, report.Private,
+	report.PageCache, report.P99, report.RenewalP99}
 
 var pacedRows = []row{
-	show("paced: 100 puts", "100 puts and 100 gets a second", pacedMetrics[:4]...),
+	show("paced: 100 puts", "100 puts and 100 gets a second", pacedMetrics[:5]...),
 	show("paced: a registry of 200 i", "a registry of 200 instances", pacedMetrics...),
 	show("paced: a registry of 2000 i", "a registry of 2,000 instances", pacedMetrics...),
-	show("paced: Kubernetes with 100 n", "Kubernetes with 100 nodes", pacedMetrics[:4]...),
-	show("paced: Kubernetes with 2000 n", "Kubernetes with 2,000 nodes", pacedMetrics[:4]...),
+	show("paced: Kubernetes with 100 n", "Kubernetes with 100 nodes", pacedMetrics[:5]...),
+	show("paced: Kubernetes with 2000 n", "Kubernetes with 2,000 nodes", pacedMetrics[:5]...),
 }
 
 // pacedLine has the figures of one paced load.

@@ -20,7 +20,7 @@ func TestThePagesShowAPacedLoad(t *testing.T) {
 
 	const row = "| Kubernetes with 2,000 nodes"
 	require.Contains(t, pages[page], row+" | 100 ms / 300 ms: 3.0 | "+
-		"400.0 MB / 200.0 MB: 0.50, **cairn loses** | 45.0 MB / 90.0 MB: 2.0 | "+
+		"400.0 MB / 200.0 MB: 0.50, **cairn loses** | | 45.0 MB / 90.0 MB: 2.0 | "+
 		"10.0 ms / 20.0 ms: 2.0 | |\n")
 	require.Contains(t, pages[page], "2,000 nodes, failed calls: etcd 7, cairn 0.\n")
 	require.Contains(t, pages[allRows],

@@ -52,7 +52,7 @@ func TestPagesOfACompleteRun(t *testing.T) {
 		t.Errorf("%d rows show a noisy client:\n%s", n, pages[allRows])
 	}
 	for _, name := range []string{"README.md", "README.zh-CN.md"} {
-		if n := len(figuresOf(pages[name])); n != 5 {
+		if n := len(figuresOf(pages[name])); n != len(readmeHeadlines) {
 			t.Errorf("%s has %d figures:\n%s", name, n, pages[name])
 		}
 	}

@@ -17,42 +17,39 @@ func figuresOf(readme string) []string {
 	return regexp.MustCompile(`(?m)^\|.*$`).FindAllString(figures, -1)[2:]
 }
 
-func TestTheReadmesShowTheWorstLoss(t *testing.T) {
-	kubernetes := &report.Row{Work: "paced: Kubernetes with 2000 nodes",
-		Etcd:  []report.Sample{{report.Memory: 200e6, report.P99: 0.02}},
-		Cairn: []report.Sample{{report.Memory: 400e6, report.P99: 0.01}}}
-	pagesWith := func(etcd, cairn float64) map[string]string {
-		overwrites := &report.Row{Work: "busy: large overwrites",
-			Etcd:  []report.Sample{{report.Size: etcd}},
-			Cairn: []report.Sample{{report.Size: cairn}}}
-		pages, err := render(root, &report.Report{Rows: []*report.Row{kubernetes, overwrites}})
-		require.NoError(t, err)
-		return pages
+func TestTheReadmesShowTheLossesThatAUserWouldNotice(t *testing.T) {
+	compare := func(work string, m report.Metric, etcd, cairn float64) *report.Row {
+		return &report.Row{Work: work, Etcd: []report.Sample{{m: etcd}},
+			Cairn: []report.Sample{{m: cairn}}}
 	}
+	againstZooKeeper := func(work string, other, cairn float64) *report.Row {
+		return &report.Row{Work: work, Cairn: []report.Sample{{report.Throughput: cairn}},
+			Rivals: []report.Rival{{Name: report.ZooKeeper,
+				Samples: []report.Sample{{report.Throughput: other}}}}}
+	}
+	pages, err := render(root, &report.Report{Rows: []*report.Row{
+		compare("aged by 4320 flushes: hash", report.Time, 0.001, 0.1),
+		compare("3 members: an idle member", report.Memory, 30e6, 60e6),
+		compare("paced: a registry of 200 instances", report.Memory, 10e6, 90e6),
+		compare("paced: Kubernetes with 100 nodes", report.P99, 0.01, 0.015),
+		compare("paced: Kubernetes with 2000 nodes", report.P99, 0.01, 0.02),
+		againstZooKeeper("rivals: put, 1 client", 2000, 1000),
+		againstZooKeeper("rivals: put, 50 clients", 2000, 3000),
+	}})
+	require.NoError(t, err)
 
-	const load = "| Kubernetes with 2,000 nodes: "
 	require.Equal(t, []string{
-		load + "resident memory (**cairn's worst loss**) | 400.0 MB | 200.0 MB |",
-		load + "latency, p99 | 10.0 ms | 20.0 ms |",
-	}, figuresOf(pagesWith(100e6, 150e6)["README.md"]))
-
-	pages := pagesWith(100e6, 300e6)
-	const size = "txns of 100 overwrites of 10 KB, with compactions"
-	require.Equal(t, []string{
-		load + "resident memory (**cairn loses**) | 400.0 MB | 200.0 MB |",
-		"| " + size + ": largest size of the database (**cairn's worst loss**) " +
-			"| 300.0 MB | 100.0 MB |",
+		"| an idle member of 3: resident memory (**cairn loses**) | 60.0 MB | 30.0 MB |",
+		"| Kubernetes with 2,000 nodes: latency, p99 (**cairn loses**) | 20.0 ms | 10.0 ms |",
+		"| 3 members: put, 1 client: throughput (**cairn loses**) | 1,000/s | 2,000/s (ZooKeeper) |",
 	}, figuresOf(pages["README.md"]))
-	require.Equal(t, []string{
-		"| 2,000 个节点的 Kubernetes：常驻内存（**cairn 落后**） | 400.0 MB | 200.0 MB |",
-		"| " + size + "：largest size of the database（**cairn 落后最多的一项**） " +
-			"| 300.0 MB | 100.0 MB |",
-	}, figuresOf(pages["README.zh-CN.md"]))
+	require.Equal(t, "| 三成员集群，1 个客户端写入：吞吐量（**cairn 落后**） | 1,000/s | 2,000/s (ZooKeeper) |",
+		figuresOf(pages["README.zh-CN.md"])[2])
 }
 
 func TestALossWithoutARatioIsNotTheWorst(t *testing.T) {
 	worst, found := worstLoss([]line{measuredOnce("a fault", report.Failed, 0, 1),
 		measuredOnce("a backup", report.Time, 1, 2), measuredOnce("a start", report.Time, 2, 1)})
 	require.True(t, found)
-	require.Equal(t, headline{"a backup", report.Time}, worst)
+	require.Equal(t, headline{"a backup", report.Time}, worst.headline())
 }

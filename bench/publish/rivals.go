@@ -10,6 +10,7 @@ var rivalPuts = show("rivals: put, 50 c", "put, 50 clients", report.Throughput)
 
 var rivalRows = []row{
 	rivalPuts,
+	show("rivals: put, 8 c", "put, 8 clients", report.Throughput),
 	show("rivals: put, 1 c", "put, 1 client", report.Throughput),
 	show("rivals: consistent get, 50 c", "consistent get, 50 clients", report.Throughput),
 	show("rivals: a change reaches 1000 ", "a new value reaches 1000 watchers", report.P50),

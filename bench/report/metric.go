@@ -47,6 +47,7 @@ const (
 	MaxDelay    Metric = "delay, longest"
 	OfBackup    Metric = "times that of a backup"
 	OfChecksum  Metric = "times that of sha256sum"
+	OfGRPCGo    Metric = "times that of grpc-go"
 	OfLoad      Metric = "times that of load"
 	MemberGrew  Metric = "peak of the member, times that before"
 	RestoreGrew Metric = "peak of a restore, times that before"
@@ -77,7 +78,7 @@ var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Window, RenewalP9
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, PageCache, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
 	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, ColdBytes, ReadBytes,
-	OfChecksum, OfLoad, OfTenth, Passes, OfRestored, OfFewWorkers}
+	OfChecksum, OfGRPCGo, OfLoad, OfTenth, Passes, OfRestored, OfFewWorkers}
 
 func (m Metric) unit() string {
 	switch m {
@@ -87,7 +88,7 @@ func (m Metric) unit() string {
 		return "bytes/s"
 	case Failed, Lost, Elections, Calls:
 		return "calls"
-	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored,
+	case OfGRPCGo, Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored,
 		OfTenth, OfLoad, OfFewWorkers:
 		return "ratio"
 	case Memory, Private, PageCache, Growth, Size, ColdBytes, ReadBytes:
