@@ -91,7 +91,7 @@ func (p *peer) closeStreams() {
 }
 
 // send passes a message to a stream or to the pipeline. It returns the stream, so that the caller
-// can wake its writer.
+// can signal it.
 func (p *peer) send(m *raftpb.Message) *streamWriter {
 	switch m.GetType() {
 	case raftpb.MsgSnap:

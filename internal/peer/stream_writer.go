@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/base/rawio"
 	"github.com/cairn-kv/cairn/internal/peer/admission"
 )
 
@@ -59,36 +60,54 @@ const (
 // streamWriter writes one stream that a peer has opened. It takes the connection over from
 // net/http, which would copy the data twice.
 //
-// One goroutine writes. Another one waits until the peer closes the connection. The stream ends
-// when a write fails, when the peer is removed, or when the peer opens a newer stream. Small
-// messages are not written directly by Send: measurements showed no gain, because messages that
-// arrive while the writer wakes up are written together.
+// To wake a goroutine costs more than a short write. So Send writes a few short messages itself, if
+// that needs no wait. A goroutine writes all else, and what the socket has not taken. Another one
+// waits until the peer closes the connection. The stream ends when a write fails, when the peer is
+// removed, or when the peer opens a newer stream.
 type streamWriter struct {
 	p    *peer
 	kind streamKind
 	conn net.Conn
-	w    frameWriter // only the writing goroutine uses it
+	raw  *rawio.Conn // the socket of conn
 
 	reader admission.Sender // who has asked for the stream
 
 	wake chan struct{} // wakes a sleeping writer
 	done chan struct{} // closed when the stream has ended
 
+	// The goroutine holds writing unless it sleeps, and keeps it after the end. Send never waits
+	// for it. It guards the next fields.
+	writing sync.Mutex
+	w       frameWriter
+	batch   []*raftpb.Message
+	idle    bool  // no message was written since the last tick
+	failure error // of a write
+
 	mu       sync.Mutex
 	queue    []*raftpb.Message
 	bytes    int
-	asleep   bool // the writer waits for wake
 	closed   bool
 	deadline time.Time // time when the write deadline was set
 	loggedAt time.Time // time when a dropped message was last logged
 }
 
 func newStreamWriter(p *peer, kind streamKind, conn net.Conn) *streamWriter {
-	l := &streamWriter{p: p, kind: kind, conn: conn, wake: make(chan struct{}, 1),
+	l := &streamWriter{p: p, kind: kind, wake: make(chan struct{}, 1),
 		done: make(chan struct{}),
 		w:    frameWriter{kind: kind, self: p.t.cfg.ID, other: p.id}}
+	l.conn, l.raw = withSocket(conn)
 	l.w.page.reset()
+	l.writing.Lock() // for run: no message may precede the header
 	return l
+}
+
+// withSocket returns an accepted connection, and the layer of it that can write without waiting.
+func withSocket(conn net.Conn) (net.Conn, *rawio.Conn) {
+	if c, ok := conn.(interface{ Raw() *rawio.Conn }); ok {
+		return conn, c.Raw()
+	}
+	raw := rawio.Wrap(conn)
+	return raw, raw
 }
 
 // weight returns the approximate size of a message in memory.
@@ -100,8 +119,7 @@ func weight(m *raftpb.Message) int {
 	return n
 }
 
-// push queues a message. It returns false if the stream has ended. The caller then calls signal to
-// wake the writer.
+// push queues a message. It returns false if the stream has ended. The caller then calls signal.
 func (l *streamWriter) push(m *raftpb.Message) bool {
 	size := weight(m)
 	l.mu.Lock()
@@ -132,13 +150,9 @@ func (l *streamWriter) push(m *raftpb.Message) bool {
 	return true
 }
 
-// signal wakes the writer.
+// signal gets the queued messages on their way. It never waits.
 func (l *streamWriter) signal() {
-	l.mu.Lock()
-	asleep := l.asleep
-	l.asleep = false
-	l.mu.Unlock()
-	if asleep {
+	if !l.writeAtOnce() {
 		select {
 		case l.wake <- struct{}{}:
 		default:
@@ -146,18 +160,57 @@ func (l *streamWriter) signal() {
 	}
 }
 
-// take returns the queued messages and continues with spare as the queue. If there are none, it
-// marks the writer as sleeping.
-func (l *streamWriter) take(spare []*raftpb.Message) []*raftpb.Message {
+// writeAtOnce reports whether the socket has taken all queued messages.
+func (l *streamWriter) writeAtOnce() bool {
+	if !l.writing.TryLock() {
+		return false
+	}
+	defer l.writing.Unlock()
+	if l.failure != nil {
+		return false
+	}
+	taken := false
+	_, sent := l.raw.TryWrite(func() {
+		if taken = l.take(isShort); taken {
+			l.failure = l.write(l.batch)
+		}
+	})
+	return taken && sent && l.failure == nil
+}
+
+// isShort reports whether messages fit into one write that does not wait.
+func isShort(messages []*raftpb.Message) bool {
+	// The frame of entries needs up to 8 bytes more for each entry than the message.
+	const perMessage, perEntry = 32, 8
+	size := chunkHead
+	for _, m := range messages {
+		if size += perMessage + perEntry*len(m.Entries) + messageSize(m); size > rawio.MaxTry {
+			return false
+		}
+	}
+	return true
+}
+
+// take moves the queued messages to batch, if there are any, and if they fit.
+func (l *streamWriter) take(fit func([]*raftpb.Message) bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.queue) == 0 {
-		l.asleep = true
-		return spare[:0]
+	if len(l.queue) == 0 || !fit(l.queue) {
+		return false
 	}
-	got := l.queue
-	l.queue, l.bytes = spare[:0], 0
-	return got
+	l.batch, l.queue, l.bytes = l.queue, l.batch[:0], 0
+	l.idle = false
+	return true
+}
+
+// drain writes until nothing is left, or a write fails.
+func (l *streamWriter) drain() {
+	if l.failure == nil {
+		l.failure = l.raw.Flush() // writeAtOnce has extended the deadline
+	}
+	for l.failure == nil && l.take(func([]*raftpb.Message) bool { return true }) {
+		l.failure = l.write(l.batch)
+	}
 }
 
 // close ends the stream. It does not wait for the writer, which still sends the regular end.
@@ -180,37 +233,37 @@ func (l *streamWriter) run(head string) {
 	timeout := min(l.p.t.cfg.ReadTimeout, defaultTimeout)
 	tick := time.NewTimer(clock.UntilNext(timeout / 6))
 	defer tick.Stop()
-	var batch []*raftpb.Message
-	err := l.extend()
-	if err == nil {
-		_, err = l.conn.Write([]byte(head))
+	if l.failure = l.extend(); l.failure == nil {
+		_, l.failure = l.conn.Write([]byte(head))
 	}
-	if err != nil {
+	if l.failure != nil {
 		_ = l.conn.Close() // without the regular end, because the header was not sent
 	}
-	for idle := false; err == nil; {
-		batch = l.take(batch)
-		if len(batch) > 0 {
-			idle = false
-			err = l.write(batch)
-			continue
+	for ended := false; !ended; {
+		l.drain()
+		if l.failure != nil {
+			break
 		}
+		ticked := false
+		l.writing.Unlock()
 		select {
 		case <-l.wake:
-			continue
 		case <-tick.C:
-			tick.Reset(clock.UntilNext(timeout / 6))
-			if idle {
-				l.w.heartbeat()
-				err = l.flush()
-			}
-			idle = true
-			continue
+			ticked = true
 		case <-l.done:
+			ended = true
 		}
-		break
+		l.writing.Lock()
+		if ticked && l.failure == nil {
+			tick.Reset(clock.UntilNext(timeout / 6))
+			if l.idle {
+				l.w.heartbeat()
+				l.failure = l.flush()
+			}
+			l.idle = true
+		}
 	}
-	l.end(err)
+	l.end(l.failure)
 }
 
 func (l *streamWriter) write(batch []*raftpb.Message) error {

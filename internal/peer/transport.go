@@ -292,9 +292,9 @@ func (t *Transport) ListedURLs(id cluster.ID) []string {
 
 func (t *Transport) peer(id cluster.ID) *peer { return (*t.peers.Load())[id] }
 
-// Send queues messages for their receivers and never blocks. It drops a message if the receiver is
-// unknown, or if its queue is full; then it calls Raft.Unreachable. The caller must not change the
-// messages afterwards.
+// Send writes or queues messages for their receivers, and never blocks. It drops a message if the
+// receiver is unknown, or if its queue is full; then it calls Raft.Unreachable. The caller must not
+// change the messages afterwards.
 func (t *Transport) Send(msgs []*raftpb.Message) {
 	peers := *t.peers.Load()
 	var touched [8]*streamWriter
@@ -315,8 +315,7 @@ func (t *Transport) Send(msgs []*raftpb.Message) {
 		touched[n] = l
 		n++
 	}
-	// The writers are woken after all messages are queued, so that several messages for one peer
-	// are written together.
+	// All messages are queued first, so that those for one peer share a write.
 	for _, l := range touched[:n] {
 		l.signal()
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/errno"
+	"github.com/cairn-kv/cairn/internal/base/rawio"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 )
@@ -74,7 +75,8 @@ func newTransports(c transportsConfig) *transports {
 			if err != nil {
 				return nil, err
 			}
-			return &timedConn{Conn: conn, read: c.read, write: c.write}, nil
+			raw := rawio.Wrap(conn)
+			return &timedConn{Conn: raw, read: c.read, write: c.write}, nil
 		}
 		t := &http.Transport{
 			Proxy: http.ProxyFromEnvironment, DialContext: dial,
