@@ -10,15 +10,17 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/internal/base/rawio"
 )
 
 // Conn is the connection of a client, with or without TLS. Servers see no other type.
 type Conn struct {
-	net.Conn // the socket, or TLS on top of it
+	net.Conn // raw, or TLS on top of it
 
 	mu     sync.Mutex // guards Conn and closed: Close may come from another goroutine
 	closed bool       // Close has begun
 	socket net.Conn
+	raw    *rawio.Conn         // the socket, for all reads and writes
 	state  tls.ConnectionState // zero without TLS
 	head   []byte              // bytes that Peek has read, and Read returns next
 	addr   *Address
@@ -45,7 +47,9 @@ func now() int64 { return int64(time.Since(epoch)) }
 // NewConn makes a Conn from a socket. The kernel ends the connection when the client has
 // acknowledged nothing for the given time. 0 stands for the setting of the kernel.
 func NewConn(socket net.Conn, unacknowledged time.Duration) (*Conn, error) {
-	c := &Conn{Conn: socket, socket: socket, share: shareOf(socket.RemoteAddr()), logs: noLogs}
+	raw := rawio.Wrap(socket)
+	c := &Conn{Conn: raw, socket: socket, raw: raw, share: shareOf(socket.RemoteAddr()),
+		logs: noLogs}
 	c.addr = &Address{Addr: socket.RemoteAddr(), conn: c}
 	c.active.Store(now())
 	return c, c.setUnacknowledged(unacknowledged)
@@ -97,7 +101,7 @@ func (c *Conn) Taken() []byte {
 
 // Secure performs the TLS handshake. After that, the connection is encrypted.
 func (c *Conn) Secure(cfg *tls.Config, within time.Duration) error {
-	below := &Conn{Conn: c.socket, socket: c.socket, head: c.head, addr: c.addr, logs: noLogs}
+	below := &Conn{Conn: c.raw, socket: c.socket, head: c.head, addr: c.addr, logs: noLogs}
 	s := tls.Server(below, cfg)
 	if err := c.SetDeadline(time.Now().Add(within)); err != nil {
 		return err
@@ -164,7 +168,15 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 }
 
 // WriteBuffers writes several buffers with as few system calls as possible.
-func (c *Conn) WriteBuffers(b *net.Buffers) (int64, error) { return b.WriteTo(c.Conn) }
+func (c *Conn) WriteBuffers(b *net.Buffers) (int64, error) {
+	if raw, plain := c.Conn.(*rawio.Conn); plain {
+		return raw.WriteBuffers(b)
+	}
+	return b.WriteTo(c.Conn)
+}
+
+// Raw returns the connection below TLS. It lets a caller of Write avoid the wait for a full socket.
+func (c *Conn) Raw() *rawio.Conn { return c.raw }
 
 // CloseWrite ends the data to the client. The client can still read everything that was sent, and
 // send more.
