@@ -236,6 +236,7 @@ func echoMetadata(ctx context.Context, _ string) error {
 
 // chat answers each request with its text.
 func (f *fixture) chat(st grpc.ServerStream) (err error) {
+	SendDirectly(st) // on the connections of package listener
 	echo := func() error {
 		var text string
 		if err := st.RecvMsg(&text); err != nil {

@@ -36,6 +36,7 @@ type stream struct {
 	links               // in conn.waiting, and later in output.turns
 	nextReady *stream   // in conn.resumable
 	receiver  *receiver // nil unless the handler has called EachRequest
+	direct    bool      // see SendDirectly
 
 	in         []byte // has come, and RecvMsg has not taken it
 	inWindow   int    // bytes that the client may still send, with conn.withheldWindow
@@ -431,6 +432,9 @@ func (s *stream) SendMsg(m any) (err error) {
 		err = s.sendBundle(bundle)
 	} else {
 		err = s.send(data)
+	}
+	if s.direct && err == nil {
+		s.conn.tryWrite()
 	}
 	s.conn.callWorker()
 	return err

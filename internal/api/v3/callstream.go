@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/internal/wire/callstream"
 )
@@ -79,6 +80,7 @@ func (c *callStreams) serve(st grpc.ServerStream) error {
 	if err := st.SendMsg(answers{}); err != nil {
 		return err
 	}
+	rpc.SendDirectly(st) // answer gathers what is ready
 	received := make(chan error, 1)
 	go func() { received <- calls.receive() }()
 	var err error
@@ -203,7 +205,9 @@ func (s *streamCalls) answer(add func([]byte) []byte) {
 	}
 	s.sending = true
 	s.mu.Unlock()
-	runtime.Gosched() // other calls of the same batch have their results now, too
+	if len(s.places) > 1 {
+		runtime.Gosched() // other calls of the same batch have their results now, too
+	}
 	for {
 		s.mu.Lock()
 		b, n := s.buf, s.n
