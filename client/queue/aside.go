@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
@@ -24,14 +25,20 @@ func isAside(id string, kv *client.KeyValue) bool {
 }
 
 // SetAside takes a task out of the queue, and keeps it until Retry puts it back. If another task
-// with the same ID is set aside already, this one gets a new ID. The errors are those of Done.
+// with the same ID is set aside already, this one gets a new ID. Without a Cause, it keeps the
+// failure of the attempt before this one. The errors are those of Done.
 func (t *Task) SetAside(ctx context.Context) error {
+	failure, sweep, err := t.prepareAside(ctx)
+	if err != nil {
+		return err
+	}
 	for id := t.ID; ; id = keylayout.TaskID(time.Now()) {
 		aside := t.w.q.AsidePrefix() + id
+		move := []client.Op{client.OpDelete(t.key), client.OpDelete(t.claim),
+			client.OpPut(aside, t.Value), client.OpPut(t.w.q.asideFailureKey(id), failure.Encode())}
 		resp, err := t.w.q.Client.Txn(ctx).
 			If(t.guard, client.Compare(client.Version(aside), "=", 0)).
-			Then(client.OpDelete(t.key), client.OpDelete(t.claim), client.OpPut(aside, t.Value),
-				client.OpDelete(t.counter)).
+			Then(slices.Concat(move, t.deleteRecords(), sweep)...).
 			Else(client.OpTxn([]client.Cmp{t.guard}, nil, nil)).Commit()
 		switch {
 		case err != nil:
@@ -70,7 +77,8 @@ func (q Queue) Retry(ctx context.Context, id string) error {
 		moved, err := q.Client.Txn(ctx).
 			If(client.Compare(client.ModRevision(aside), "=", found[0].ModRevision),
 				client.Compare(client.Version(key), "=", 0)).
-			Then(client.OpPut(key, string(found[0].Value)), client.OpDelete(aside)).Commit()
+			Then(client.OpPut(key, string(found[0].Value)), client.OpDelete(aside),
+				client.OpDelete(q.asideFailureKey(id))).Commit()
 		if err != nil || moved.Succeeded {
 			return err
 		}

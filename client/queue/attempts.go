@@ -2,9 +2,6 @@ package queue
 
 import (
 	"context"
-	"strconv"
-
-	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
@@ -19,22 +16,11 @@ import (
 //   - They do not delete a counter, so each search for a task deletes the orphans.
 func (q Queue) counterKey(id string) string { return q.Name + keylayout.CounterInfix + id }
 
-// attempts returns the deliveries of a task so far. counter may be nil. A counter that is older
-// than its task belongs to an earlier task with the same ID, so a task that is put back begins
-// at 0.
-func attempts(task, counter *mvccpb.KeyValue) int {
-	if counter.GetModRevision() < task.CreateRevision {
-		return 0
-	}
-	n, _ := strconv.Atoi(string(counter.Value)) // other text counts as 0, and stops no worker
-	return max(n, 0)
-}
-
-// deleteCounters deletes the counters of tasks that do not exist.
+// deleteCounters deletes the counters of tasks that do not exist, with their failures.
 func (q Queue) deleteCounters(ctx context.Context, ids []string) error {
 	for _, id := range ids {
 		_, err := q.Client.Txn(ctx).If(client.Compare(client.Version(q.taskKey(id)), "=", 0)).
-			Then(client.OpDelete(q.counterKey(id))).Commit()
+			Then(client.OpDelete(q.counterKey(id)), client.OpDelete(q.failureKey(id))).Commit()
 		if err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -14,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+	"github.com/cairn-kv/cairn/internal/wire/taskstate"
 )
 
 // choice is a task that was free at a search.
@@ -22,6 +24,8 @@ type choice struct {
 	task    *mvccpb.KeyValue
 	counter *mvccpb.KeyValue // may be nil
 }
+
+func (c choice) attempt() int { return taskstate.Attempts(c.task, c.counter) + 1 }
 
 func (q Queue) taskKey(id string) string { return q.Name + "/" + id }
 
@@ -32,7 +36,7 @@ func (q Queue) idOf(task *mvccpb.KeyValue) string {
 }
 
 // claimFirst takes the first of some tasks that is still free. It returns nil if other workers were
-// faster.
+// faster, or if the queue is paused now.
 //
 // A request without a response may have made a claim, or may still make it. For one task, the
 // request is repeated, and the lease of the claim decides. For several, a repetition could take a
@@ -41,9 +45,10 @@ func (w *worker) claimFirst(ctx context.Context, free []choice) (*Task, error) {
 	if w.open.Load() > 0 {
 		free = free[:1]
 	}
+	record := taskstate.Record{Worker: machine(), Time: time.Now()}.Encode()
 	for {
 		free = free[:min(len(free), w.rivalry.choices)]
-		holds, take, otherwise := w.claimOf(free)
+		holds, take, otherwise := w.claimOf(free, record)
 		resp, err := w.q.Client.Txn(ctx).If(holds...).Then(take...).Else(otherwise).Commit()
 		switch several := len(free) > 1; {
 		case err == nil:
@@ -60,18 +65,20 @@ func (w *worker) claimFirst(ctx context.Context, free []choice) (*Task, error) {
 
 // claimOf returns a transaction that claims the first task, or else goes on with the next one. If
 // none is free, it reads the claim of the last one.
-func (w *worker) claimOf(free []choice) (holds []client.Cmp, take []client.Op, _ client.Op) {
+func (w *worker) claimOf(
+	free []choice, record string,
+) (holds []client.Cmp, take []client.Op, _ client.Op) {
 	c := free[0]
 	claim, counter := w.q.claimKey(c.id), w.q.counterKey(c.id)
-	holds = []client.Cmp{client.Compare(client.Version(claim), "=", 0),
+	holds = []client.Cmp{client.Compare(client.Version(claim), "=", 0), w.q.notPaused(),
 		client.Compare(client.ModRevision(string(c.task.Key)), "=", c.task.ModRevision),
 		client.Compare(client.ModRevision(counter), "=", c.counter.GetModRevision())}
-	take = []client.Op{client.OpPut(claim, "", client.WithLease(w.s.Lease())),
-		client.OpPut(counter, strconv.Itoa(attempts(c.task, c.counter)+1))}
+	take = []client.Op{client.OpPut(claim, record, client.WithLease(w.s.Lease())),
+		client.OpPut(counter, strconv.Itoa(c.attempt()))}
 	if len(free) == 1 {
 		return holds, take, client.OpGet(claim)
 	}
-	nextHolds, nextTake, otherwise := w.claimOf(free[1:])
+	nextHolds, nextTake, otherwise := w.claimOf(free[1:], record)
 	return holds, take, client.OpTxn(nextHolds, nextTake, []client.Op{otherwise})
 }
 
@@ -92,8 +99,8 @@ func (w *worker) claimed(free []choice, resp *pb.TxnResponse) *Task {
 	w.open.Add(1)
 	c := free[place]
 	claim := w.q.claimKey(c.id)
-	return &Task{ID: c.id, Value: string(c.task.Value), Attempts: attempts(c.task, c.counter) + 1,
+	return &Task{ID: c.id, Value: string(c.task.Value), Attempts: c.attempt(),
 		Failures: int(c.task.Version) - 1, w: w, key: string(c.task.Key), claim: claim,
 		counter: w.q.counterKey(c.id), guard: client.Compare(client.ModRevision(claim), "=", rev),
-		ended: new(sync.Once)}
+		stored: c.task, ended: new(sync.Once)}
 }

@@ -46,23 +46,25 @@ type page struct {
 	counters       map[string]*mvccpb.KeyValue // by ID
 	claimsFromHere int                         // also those of later pages
 	next           string                      // the ID at which the next page begins, or ""
+	paused         bool
 }
 
 // ownReads is the number of operations in the request for a page.
-const ownReads = 3
+const ownReads = 4
 
 // readPage reads the first keys of a range, and further ranges at the same revision. It limits
 // claims and counters, too: after an outage, each task of a long queue has them.
 func (q Queue) readPage(
 	ctx context.Context, ids idRange, limit int, further ...client.Op,
 ) (*page, error) {
-	prefixes := [ownReads]string{q.taskKey(""), q.claimKey(""), q.counterKey("")}
+	prefixes := [...]string{q.taskKey(""), q.claimKey(""), q.counterKey("")}
 	// The counters follow the claims below NAME.taken/. The range must not be empty.
 	claimIDs := idRange{min(ids.from, afterDigits), afterDigits + "\x00"}
 	resp, err := paging.Read(int64(limit), func(limit int64) (*client.TxnResponse, error) {
 		first := client.WithLimit(limit)
 		reads := []client.Op{ids.get(prefixes[0], first),
-			claimIDs.get(prefixes[1], first, client.WithKeysOnly()), ids.get(prefixes[2], first)}
+			claimIDs.get(prefixes[1], first, client.WithKeysOnly()), ids.get(prefixes[2], first),
+			client.OpGet(q.pauseKey(), client.WithCountOnly())}
 		return q.Client.Txn(ctx).Then(append(reads, further...)...).Commit()
 	})
 	if err != nil {
@@ -70,7 +72,8 @@ func (q Queue) readPage(
 	}
 
 	// The page ends where the first of the three reads has reached its limit.
-	p := &page{resp: resp, prefix: prefixes[0], claimsFromHere: int(rangeAt(resp, 1).Count)}
+	p := &page{resp: resp, prefix: prefixes[0], claimsFromHere: int(rangeAt(resp, 1).Count),
+		paused: rangeAt(resp, 3).Count > 0}
 	for i, prefix := range prefixes {
 		read := rangeAt(resp, i)
 		if !read.More {

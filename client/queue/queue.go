@@ -52,8 +52,12 @@ type Task struct {
 	// Failures is how often workers have called Release for this task. Any other write to its key
 	// counts, too. The death of a worker does not.
 	Failures int
+	// Cause is for people: set it before Release or SetAside, and List shows its first 200 bytes.
+	// Everybody who may read the queue can see it, so keep secrets out of it.
+	Cause string
 
 	w       *worker
+	stored  *client.KeyValue // as it was taken
 	key     string
 	guard   client.Cmp // holds while the task is ours
 	claim   string
@@ -85,7 +89,7 @@ func (q Queue) Add(ctx context.Context, value string) error {
 
 // Tasks hands out tasks in the order of the times at which they were added, and waits for new ones.
 // A task that is not Done when the loop goes on is kept from others until the loop ends, unless
-// you Release it. Use one loop for each worker.
+// you Release it. Use one loop for each worker. While the queue is paused, the loop waits.
 //
 // If the worker is paused or cut off for longer than the TTL, others can take its tasks, and the
 // loop goes on with a new lease.
@@ -95,12 +99,12 @@ func (q Queue) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 			yield(nil, err)
 			return
 		}
-		foreign := q.newForeignKeys(ctx)
+		foreign, pauses := q.newForeignKeys(ctx), q.newPauseNotes(ctx)
 		for started := false; ; {
 			s, err := session.New(ctx, q.Client, q.TTL)
 			if err == nil {
 				started = true
-				if err = newWorker(q, s, foreign).work(ctx, yield); err == nil {
+				if err = newWorker(q, s, foreign, pauses).work(ctx, yield); err == nil {
 					return
 				}
 			}
@@ -124,9 +128,9 @@ func (t *Task) AwaitLoss(ctx context.Context) { session.AwaitLoss(ctx, t.w.s, t.
 // is ErrTaken.
 func (t *Task) Done(ctx context.Context, ops ...client.Op) error {
 	ops = append([]client.Op{client.OpDelete(t.key), client.OpDelete(t.claim)}, ops...)
-	err := t.commit(ctx, append(ops, client.OpDelete(t.counter))...)
-	if errors.Is(err, rpctypes.ErrTooManyOps) { // ops may fit without the counter
-		return t.commit(ctx, ops...) // the next search for a task deletes the counter
+	err := t.commit(ctx, append(ops, t.deleteRecords()...)...)
+	if errors.Is(err, rpctypes.ErrTooManyOps) { // ops may fit without the records
+		return t.commit(ctx, ops...) // the next search for a task deletes them
 	}
 	return err
 }

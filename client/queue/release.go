@@ -10,15 +10,13 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/internal/ttl"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/wire/taskstate"
 )
 
 const (
 	firstBackoff   = 2 * time.Second // the shortest lease of a server with default timeouts
 	longestBackoff = 5 * time.Minute
 )
-
-// pausedClaim is the value of a claim after Release. Only List reads it.
-const pausedClaim = "paused"
 
 // Release gives back a task that has failed, and does not wait. The workers go on with other tasks.
 // After 2 s, any of them gets this one again, with the same ID. That pause doubles with each
@@ -29,8 +27,9 @@ const pausedClaim = "paused"
 func (t *Task) Release(ctx context.Context) error {
 	// The version of the task counts its failures. An operator may have deleted the task.
 	count := client.OpTxn([]client.Cmp{client.Compare(client.Version(t.key), ">", 0)},
-		[]client.Op{client.OpPut(t.key, "", client.WithIgnoreValue(), client.WithIgnoreLease())},
-		[]client.Op{client.OpDelete(t.counter)})
+		[]client.Op{client.OpPut(t.key, "", client.WithIgnoreValue(), client.WithIgnoreLease()),
+			client.OpPut(t.w.q.failureKey(t.ID), t.failure().Encode())},
+		t.deleteRecords())
 
 	for doublings := t.Failures; ; doublings++ {
 		// The claim moves to a lease that nobody renews. To each worker, also one without Release,
@@ -41,7 +40,8 @@ func (t *Task) Release(ctx context.Context) error {
 			return err
 		}
 
-		err = t.commit(ctx, count, client.OpPut(t.claim, pausedClaim, client.WithLease(pause.ID)))
+		err = t.commit(ctx, count,
+			client.OpPut(t.claim, taskstate.BackoffClaim, client.WithLease(pause.ID)))
 		if !errors.Is(err, rpctypes.ErrLeaseNotFound) { // else the call took longer than the pause
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// mostChoices bounds the size of a claim. Each choice takes three of the 128 operations that a
+	// mostChoices bounds the size of a claim. Each choice takes four of the 128 operations that a
 	// server allows in a transaction by default.
 	mostChoices = 16
 	// longestYield bounds the pause after a lost race. Few other workers may be awake then.

@@ -18,42 +18,50 @@ const (
 	longestPage = 10_000
 )
 
-// search returns the oldest tasks that nobody has. Without one, rev is the revision since which the
-// queue may have changed.
-func (w *worker) search(ctx context.Context) (free []choice, rev int64, err error) {
+// found is the result of a search.
+type found struct {
+	free   []choice // the oldest tasks that nobody has; none if the queue is paused
+	paused bool
+	rev    int64 // without a task: the revision since which the queue may have changed
+}
+
+func (w *worker) search(ctx context.Context) (found, error) {
 	if w.claims > manyClaims {
-		if free, err = w.searchBehindClaims(ctx); len(free) > 0 || err != nil {
-			return free, 0, err
+		if free, err := w.searchBehindClaims(ctx); len(free) > 0 || err != nil {
+			return found{free: free}, err
 		}
 	}
 	return w.searchAll(ctx)
 }
 
 // searchAll reads the queue page by page, up to the first free task.
-func (w *worker) searchAll(ctx context.Context) (free []choice, rev int64, _ error) {
+func (w *worker) searchAll(ctx context.Context) (found, error) {
 	ids := allIDs
 	if w.foreign.full() { // so the settings beside a queue cost nothing
 		ids = taskIDs
 	}
 	limit, passed := w.passed+w.rivalry.choices+spareTasks, 0
-	for {
+	for rev := int64(0); ; {
 		p, err := w.q.readPage(ctx, ids, limit)
 		if err != nil {
-			return nil, 0, err
+			return found{}, err
+		}
+		if p.paused {
+			return found{paused: true, rev: p.resp.Header.Revision}, nil
 		}
 		if rev == 0 {
 			w.claims = p.claimsFromHere
 		}
 		rev = cmp.Or(rev, p.resp.Header.Revision)
 		if err := w.q.deleteCounters(ctx, p.orphans()); err != nil {
-			return nil, 0, err
+			return found{}, err
 		}
 
 		free, before := w.freeOf(p)
 		passed += before
 		if len(free) > 0 || p.next == "" {
 			w.passed = min(passed, w.claims+maxForeign, longestPage)
-			return free, rev, nil
+			return found{free: free, rev: rev}, nil
 		}
 		ids.from, limit = p.nextOwn(), min(pageGrowth*limit, longestPage)
 	}
@@ -78,7 +86,7 @@ func (w *worker) searchBehindClaims(ctx context.Context) ([]choice, error) {
 		return nil, err
 	}
 	olderTasks, olderClaims := p.further(0).Count, p.further(1).Count
-	if olderTasks != olderClaims {
+	if olderTasks != olderClaims || p.paused {
 		return nil, nil
 	}
 	w.claims = int(olderClaims) + p.claimsFromHere

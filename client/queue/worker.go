@@ -23,10 +23,14 @@ type worker struct {
 	passed  int          // keys before the first free task, at the last search from the start
 	rivalry rivalry
 	foreign *foreignKeys
+	pauses  *pauseNotes
+
+	swept     bool                   // it has called sweepFailures
+	sweepFrom atomic.Pointer[string] // the ID at which prepareAside goes on
 }
 
-func newWorker(q Queue, s *concurrency.Session, foreign *foreignKeys) *worker {
-	return &worker{q: q, s: s, foreign: foreign,
+func newWorker(q Queue, s *concurrency.Session, foreign *foreignKeys, pauses *pauseNotes) *worker {
+	return &worker{q: q, s: s, foreign: foreign, pauses: pauses,
 		rivalry: rivalry{choices: 1, mostChoices: mostChoices}}
 }
 
@@ -59,10 +63,19 @@ func (w *worker) pauseAfter(ctx context.Context, err error) bool {
 func (w *worker) take(ctx context.Context) (*Task, error) {
 	for woken := false; ; {
 		began := time.Now()
-		free, rev, err := w.search(ctx)
+		f, err := w.search(ctx)
 		if err != nil {
 			return nil, err
 		}
+		w.pauses.note(f.paused)
+		if f.paused {
+			if err := w.q.awaitResume(ctx, f.rev+1); err != nil {
+				return nil, err
+			}
+			woken = false
+			continue
+		}
+		free := f.free
 		if len(free) > 0 {
 			if task, err := w.claimFirst(ctx, free); task != nil || err != nil {
 				return task, err
@@ -77,12 +90,23 @@ func (w *worker) take(ctx context.Context) (*Task, error) {
 		woken = len(free) == 0
 		if woken {
 			began = time.Now()
-			if err := w.q.awaitChange(ctx, rev+1); err != nil {
+			if err := w.idle(ctx, f.rev); err != nil {
 				return nil, err
 			}
 			w.rivalry.waited(time.Since(began))
 		}
 	}
+}
+
+// idle waits for a change after a revision at which no task was free.
+func (w *worker) idle(ctx context.Context, rev int64) error {
+	if !w.swept && w.claims == 0 {
+		if err := w.q.sweepFailures(ctx); err != nil {
+			return err
+		}
+		w.swept = true
+	}
+	return w.q.awaitChange(ctx, rev+1)
 }
 
 // awaitChange waits for a new task, or for one that somebody gives back.
@@ -93,10 +117,15 @@ func (q Queue) awaitChange(ctx context.Context, rev int64) error {
 		client.WithFilterDelete())
 	back := q.Client.Watch(ctx, q.claimKey(""), client.WithPrefix(), client.WithRev(rev),
 		client.WithFilterPut())
+	return awaitEither(ctx, added, back)
+}
+
+// awaitEither waits for a response of a watch. The second one may be nil.
+func awaitEither(ctx context.Context, first, second client.WatchChan) error {
 	var resp client.WatchResponse
 	select {
-	case resp = <-added:
-	case resp = <-back:
+	case resp = <-first:
+	case resp = <-second:
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -143,3 +144,66 @@ func TestAWorkerOfAnEarlierReleaseSharesAQueueWithTheCommand(t *testing.T) {
 }
 
 var begunMail = regexp.MustCompile(`working on (mail-\d+)\n`)
+
+// 0.10.0 is the last release without the records of workers, failures and pauses.
+func TestACommandOfAnEarlierReleaseSharesAQueue(t *testing.T) {
+	programs := []string{must(Build("0.10.0"))(t), process.Binary}
+	old, today := programs[0], programs[1]
+	member := process.StartSingle(t)
+	run := func(program string, args ...string) string {
+		return string(must(output("", program, append(args, "--endpoints", member.Client)...))(t))
+	}
+	work := func(program, name, attempts, script string) *process.Server {
+		return process.Background(t, program, "queue", "work", name, "--endpoints", member.Client,
+			"--ttl", "600", "--attempts", attempts, "--", "sh", "-c", script)
+	}
+	lists := func(program, name, pattern string) {
+		testtime.Until(t, pattern, func() bool {
+			return regexp.MustCompile(pattern).MatchString(run(program, "queue", "list", name))
+		})
+	}
+
+	// Each release shows and puts back what the other one has set aside.
+	for i, program := range programs {
+		name, other := fmt.Sprint("mails/inner", i), programs[1-i]
+		run(other, "queue", "add", name, "bad")
+		w := work(program, name, "1", "false")
+		lists(today, name, []string{"failed .* unknown +bad", "failed .* exit status 1 on"}[i])
+		w.Kill()
+		require.Equal(t, 2, strings.Count(run(old, "queue", "list", name), "\n"))
+		require.Equal(t, "Put back 1 task.\n", run(other, "queue", "retry", name, "--all"))
+		lists(today, name, `waiting +0 +\w+ +- +- +bad`)
+	}
+	run(today, "queue", "pause", "mails/inner0")
+	inner := run(today, "get", "mails/", "--prefix")
+
+	// Each task fails once. No record of this queue, or of those below it, passes for a task.
+	var workers []*process.Server
+	for _, program := range slices.Concat(programs, programs) {
+		workers = append(workers, work(program, "mails", "5",
+			`echo "attempt $CAIRN_TASK_ATTEMPT of $(cat)"; sleep 0.05; [ $CAIRN_TASK_ATTEMPT = 2 ]`))
+	}
+	var want []string
+	for i := range 40 {
+		run(programs[i%2], "queue", "add", "mails", fmt.Sprint(i))
+		want = append(want, fmt.Sprint("attempt 1 of ", i), fmt.Sprint("attempt 2 of ", i))
+	}
+	lists(today, "mails", "^$")
+	var begun []string
+	testtime.Until(t, "the output of all attempts", func() bool {
+		begun = nil
+		for _, w := range workers {
+			begun = append(begun, begunAttempt.FindAllString(w.Printed(), -1)...)
+		}
+		return len(begun) >= len(want)
+	})
+	require.ElementsMatch(t, want, begun)
+	require.Equal(t, inner, run(today, "get", "mails/", "--prefix"))
+
+	work(today, "mails", "5", "true")
+	testtime.Until(t, "the end of all records", func() bool {
+		return run(today, "get", "mails.", "--prefix") == ""
+	})
+}
+
+var begunAttempt = regexp.MustCompile(`(?m)^attempt \d+ of .*$`)

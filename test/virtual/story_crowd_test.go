@@ -142,7 +142,8 @@ func TestATaskIsSetAsideAndPutBack(t *testing.T) {
 		var listed []queue.Entry
 		for e, err := range q.List(s.ctx) {
 			require.NoError(t, err)
-			listed = append(listed, e)
+			listed = append(listed,
+				queue.Entry{ID: e.ID, Value: e.Value, State: e.State, Attempts: e.Attempts})
 		}
 		require.Equal(t, []queue.Entry{{ID: taskID(1), State: queue.Paused, Attempts: 1},
 			{ID: taskID(2), State: queue.Taken, Attempts: 1},

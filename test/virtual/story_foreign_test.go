@@ -150,7 +150,7 @@ func TestSetAsideOverwritesNothing(t *testing.T) {
 		}
 		for e, err := range q.List(s.ctx) {
 			require.NoError(t, err)
-			listed = append(listed, e)
+			listed = append(listed, queue.Entry{ID: e.ID, Value: e.Value, State: e.State})
 		}
 		require.Equal(t, want, listed)
 	})

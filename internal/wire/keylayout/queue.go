@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// The records of a queue are below NAME.taken/ and NAME.failed/, because roles permit only those
-// and NAME/. Each key ends like an ID: a worker of cairn 0.10.0 on the queue a would take any other
-// key of the queue a/b for a task. docs/format/queue.md has the values.
+// The records of a queue are below NAME.taken/. Roles permit only that, NAME/ and NAME.failed/, and
+// cairn 0.10.0 takes keys below the other two for tasks. Each key ends like an ID: a worker of that
+// release on the queue a would run any other key of the queue a/b.
 const (
 	// FailureInfix is in NAME.taken/failures/ID, the last failure of a task in the queue.
 	FailureInfix = ClaimInfix + "failures/"
-	// AsideFailureInfix is in NAME.failed/failures/ID, that of a task that is set aside.
-	AsideFailureInfix = AsideInfix + "failures/"
+	// AsideFailureInfix is in NAME.taken/set-aside/ID, that of a task that is set aside.
+	AsideFailureInfix = ClaimInfix + "set-aside/"
 
 	pauseInfix = ClaimInfix + "paused/"
 	pauseID    = "0000000000000000000"
@@ -58,19 +58,21 @@ type QueueKey struct {
 
 // QueueKeyOf recognises the keys of a queue.
 func QueueKeyOf(key string, lease int64) (_ QueueKey, ok bool) {
-	k, ok := splitQueueKey(key)
-	if !ok || (k.Part == PartPause && k.ID != pauseID) {
+	k, ok := SplitQueueKey(key)
+	if !ok {
 		return QueueKey{}, false
 	}
 	role := RoleOf(key, "", lease)
 	return k, role == RoleTask || role == RoleClaim
 }
 
-func splitQueueKey(key string) (_ QueueKey, ok bool) {
+// SplitQueueKey is QueueKeyOf for a key whose role is known. A lock can have such a key, too.
+func SplitQueueKey(key string) (_ QueueKey, ok bool) {
 	folder := folderOf(key)
 	if id := key[len(folder):]; IsTaskID(id) {
 		for _, i := range queueInfixes {
-			if queue, ok := strings.CutSuffix(folder, i.infix); ok {
+			queue, ok := strings.CutSuffix(folder, i.infix)
+			if ok && (i.part != PartPause || id == pauseID) {
 				return QueueKey{queue, id, i.part}, true
 			}
 		}
@@ -80,7 +82,7 @@ func splitQueueKey(key string) (_ QueueKey, ok bool) {
 
 // isQueueRecord reports whether a key is the failure of a task, or the pause of a queue.
 func isQueueRecord(key string) bool {
-	k, _ := splitQueueKey(key)
+	k, _ := SplitQueueKey(key)
 	return k.Part == PartFailure || k.Part == PartAsideFailure || k.Part == PartPause
 }
 
@@ -92,7 +94,7 @@ func TaskTime(id string) time.Time {
 	switch {
 	case err != nil || !IsTaskID(id):
 		return time.Time{}
-	case digits != id: // see taskID
+	case digits != id: // see IsTaskID
 		return time.Unix(n, 0).UTC()
 	}
 	return time.Unix(0, n).UTC()

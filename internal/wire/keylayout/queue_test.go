@@ -19,7 +19,7 @@ func TestEachKeyOfAQueueHasItsPartAndItsRole(t *testing.T) {
 		{".taken/attempts/", 0, PartCounter, RoleClaim},
 		{".taken/failures/", 0, PartFailure, RoleClaim},
 		{".failed/", 0, PartAside, RoleTask},
-		{".failed/failures/", 0, PartAsideFailure, RoleClaim},
+		{".taken/set-aside/", 0, PartAsideFailure, RoleClaim},
 		{".taken/paused/", 0, PartPause, RoleClaim},
 	} {
 		key := "shop/mails" + c.infix + pauseID
@@ -36,7 +36,7 @@ func TestOtherKeysBelongToNoQueue(t *testing.T) {
 		_, ok := QueueKeyOf(c.key, c.lease)
 		require.Equal(t, c.want == RoleTask || c.want == RoleClaim, ok, c.key)
 	}
-	require.Equal(t, RoleSetting, RoleOf("shop.failed/failures/limit", "3", 0))
+	require.Equal(t, RoleSetting, RoleOf("shop.taken/set-aside/limit", "3", 0))
 }
 
 func TestTaskTime(t *testing.T) {

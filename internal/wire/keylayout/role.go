@@ -3,7 +3,6 @@ package keylayout
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 )
@@ -94,12 +93,19 @@ func roleWithoutLease(key, value string) Role {
 // folderOf returns the key up to its last slash, with that slash.
 func folderOf(key string) string { return key[:strings.LastIndexByte(key, '/')+1] }
 
-// taskID matches nanoseconds since 1970. The second form is what "date +%s%N" prints with a date
-// that does not know %N, as on older versions of macOS.
-var taskID = regexp.MustCompile(`^(\d{19}|\d{10}%?N)$`)
-
-// IsTaskID reports whether the key NAME/id, without a lease, is a task of the queue NAME.
-func IsTaskID(id string) bool { return taskID.MatchString(id) }
+// IsTaskID reports whether the key NAME/id, without a lease, is a task of the queue NAME. An ID has
+// the nanoseconds since 1970. Or it is what "date +%s%N" prints with a date that does not know %N,
+// as on older versions of macOS.
+func IsTaskID(id string) bool {
+	const secondDigits, nanosecondDigits = 10, 19
+	digits := 0
+	for digits < len(id) && id[digits] >= '0' && id[digits] <= '9' {
+		digits++
+	}
+	rest := id[digits:]
+	return (digits == nanosecondDigits && rest == "") ||
+		(digits == secondDigits && (rest == "N" || rest == "%N"))
+}
 
 // TaskID returns the ID of a task that is added at a time. It is one also if the clock is wrong.
 func TaskID(added time.Time) string { return fmt.Sprintf("%019d", max(added.UnixNano(), 0)) }

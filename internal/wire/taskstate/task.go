@@ -18,9 +18,6 @@ const (
 	Aside   State = "failed"  // until somebody puts it back
 )
 
-// States has all states, in the order in which a task meets them.
-var States = []State{Waiting, Taken, Paused, Aside}
-
 // These are the causes that no worker has given.
 const (
 	// WorkerLost means that the worker's lease has ended before the worker has ended its attempt.
@@ -40,22 +37,32 @@ type Keys struct {
 
 // Task is what the keys say about a task.
 type Task struct {
-	State       State
-	Attempts    int    // 0 for one that is set aside
-	Claim       Record // who has taken it, and when; empty if that is not known
-	LastFailure Record // its Cause is empty only if the task has not failed
+	State    State `json:"state"`
+	Attempts int   `json:"attempts"` // 0 for one that is set aside
+	// Claim says who has taken it, and when. It is empty if that is not known.
+	Claim Record `json:"claim,omitzero"`
+	// LastFailure has no Cause only if the task has not failed.
+	LastFailure Record `json:"last_failure,omitzero"`
+}
+
+// StateOf returns the state of a task in the queue, from the value of its claim.
+func StateOf(claimed bool, claim string) State {
+	switch {
+	case !claimed:
+		return Waiting
+	case claim == BackoffClaim:
+		return Paused
+	}
+	return Taken
 }
 
 // Of judges a task in the queue.
 func Of(k Keys) Task {
-	t := Task{State: Waiting, Attempts: Attempts(k.Task, k.Counter)}
+	t := Task{State: StateOf(k.Claim != nil, string(k.Claim.GetValue())),
+		Attempts: Attempts(k.Task, k.Counter)}
 	ended := t.Attempts
-	switch {
-	case k.Claim == nil:
-	case string(k.Claim.Value) == BackoffClaim:
-		t.State = Paused
-	default:
-		t.State, t.Claim, ended = Taken, Decode(k.Claim.Value), ended-1
+	if t.State == Taken {
+		t.Claim, ended = Decode(k.Claim.Value), ended-1
 	}
 	t.LastFailure = LastFailure(k.Task, k.Failure, ended)
 	return t
@@ -88,7 +95,7 @@ func LastFailure(task, failure *mvccpb.KeyValue, ended int) Record {
 	case r.Attempt == ended:
 		r.Cause = cmp.Or(r.Cause, UnknownCause)
 		return r
-	case task.Version == 1: // nobody has reported a failure
+	case task.ModRevision == task.CreateRevision: // nobody has reported a failure
 		return Record{Attempt: ended, Cause: WorkerLost}
 	case r.Attempt > 0 && task.ModRevision == failure.ModRevision: // nobody has since the record
 		return Record{Attempt: ended, Cause: WorkerLost}

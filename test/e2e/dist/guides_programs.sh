@@ -53,7 +53,7 @@ for _ in {1..10}; do
 	systemctl start worker
 	eventually quietly rm /run/begun
 	systemctl stop worker
-	cairn queue list queues/mails | grep -E 'waiting +0 +anna'
+	cairn queue list queues/mails | grep -E 'waiting +0 .* anna'
 done
 override worker
 systemctl start worker

@@ -162,7 +162,7 @@ func TestATaskThatFailsTooOften(t *testing.T) {
 	_, err := s.admin.Put(testtime.Context(t), "mails/"+firstTask, task)
 	require.NoError(t, err)
 	s.fails(127, "queue", "work", "mails", "--", "./missing")
-	require.Regexp(t, `\n0+1 +waiting +0 +\\xff\\x00\\nlarge.*…\n$`,
+	require.Regexp(t, `\n0+1 +waiting +0 .* \\xff\\x00\\nlarge.*…\n1 task`,
 		s.output("queue", "list", "mails"))
 
 	worker := s.bystander("queue", "work", "mails", "--attempts", "2", "--ttl", bystanderSeconds,
@@ -212,7 +212,7 @@ func TestAWorkerGivesItsTaskBackAfterTwoSignals(t *testing.T) {
 		return worker.ended()
 	})
 	require.Zero(t, worker.exitCode(), worker.out)
-	require.Regexp(t, `waiting +0 +slow`, s.output("queue", "list", "mails"))
+	require.Regexp(t, `waiting +0 .* slow`, s.output("queue", "list", "mails"))
 }
 
 func TestJobsOfAUserWithAPrefix(t *testing.T) {

@@ -170,7 +170,7 @@ func TestAProgramThatCannotStartUsesNothingUp(t *testing.T) {
 		}
 		s.fails(1, "ctl", "lock", "plain", "--", "./program")
 	}
-	require.Regexp(t, `waiting +0 +first`, s.output("queue", "list", "mails"))
+	require.Regexp(t, `waiting +0 .* first`, s.output("queue", "list", "mails"))
 	require.Equal(t, earlier, string(get(t, s.admin, "job.last-run").Kvs[0].Value))
 
 	s.write("program", "echo ran $1\n")
@@ -194,14 +194,14 @@ func TestAStoppedWorkerLetsItsTaskFinish(t *testing.T) {
 	late := work("100ms")
 	require.Zero(t, late.exitCode(), late.out)
 	late.says("goes back to the queue")
-	require.Regexp(t, `waiting +0 +first`, s.output("queue", "list", "mails"))
+	require.Regexp(t, `waiting +0 .* first`, s.output("queue", "list", "mails"))
 
 	inTime := work("1h")
 	inTime.says("The worker stops after task")
 	time.Sleep(time.Second) // real time: an end right at the signal is in doubt
 	s.touch("finish")
 	require.Zero(t, inTime.exitCode(), inTime.out)
-	require.Regexp(t, `TASK\n\d+ +waiting +0 +second\n$`, s.output("queue", "list", "mails"))
+	require.Regexp(t, `TASK\n\d+ +waiting +0 .* second\n1 task`, s.output("queue", "list", "mails"))
 }
 
 // By default, systemd signals each process of a unit.
@@ -224,7 +224,7 @@ func TestASignalToAllProcessesFinishesNothing(t *testing.T) {
 			s.touch("finish")
 			require.Zero(t, c.exitCode(), c.out)
 		}
-		require.Regexp(t, `waiting +0 +task`, s.output("queue", "list", name))
+		require.Regexp(t, `waiting +0 .* task`, s.output("queue", "list", name))
 		require.Regexp(t, `(?m) stopped$`, s.output("locks", "cron/"+name))
 	}
 }

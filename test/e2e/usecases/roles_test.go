@@ -68,8 +68,8 @@ func TestEachCommandTouchesOnlyTheKeysOfItsRole(t *testing.T) {
 	require.Equal(t, []string{"old", "size"}, rendered)
 
 	s.output("queue", "add", "shop", "a task")
-	require.Regexp(t, `(?m)^\d{19} +waiting +0 +a task$`, s.output("queue", "list", "shop"))
-	require.Equal(t, 1, strings.Count(s.output("queue", "list", "shop"), "waiting"))
+	require.Regexp(t, `(?m)^\d{19} +waiting +0 .* a task$`, s.output("queue", "list", "shop"))
+	require.Contains(t, s.output("queue", "list", "shop"), "1 task: 1 waiting.")
 	worker := s.bystander("queue", "work", "shop", "--", "sh", "-c", `echo "got $(cat)."`)
 	worker.says("shop/size is no task")
 	testtime.Until(t, "the end of the task", func() bool { return maps.Equal(want, s.keysOfShop()) })

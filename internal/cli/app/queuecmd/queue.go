@@ -25,7 +25,8 @@ const largestTask = 64 << 20
 // Command returns the command.
 func Command(a *frame.Session) *cobra.Command {
 	return frame.Group("queue", "Adds tasks to a queue, and runs a command for each",
-		addCommand(a), workCommand(a), listCommand(a), retryCommand(a))
+		addCommand(a), workCommand(a), listCommand(a), retryCommand(a), pauseCommand(a),
+		resumeCommand(a))
 }
 
 // withQueue connects to the cluster, and runs work on the queue with a name.
@@ -42,6 +43,18 @@ func withQueue(a *frame.Session, cmd *cobra.Command, formats frame.Formats, name
 			"Root can allow them: %s", err, words.Shown(name), a.GrantCommand(name))
 	}
 	return err
+}
+
+// withOneQueue returns the body of a command whose only argument is the name of a queue.
+func withOneQueue(
+	a *frame.Session, formats frame.Formats, work func(context.Context, queue.Queue) error,
+) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) != 1 {
+			return frame.BadArgs("name one queue")
+		}
+		return withQueue(a, cmd, formats, args[0], work)
+	}
 }
 
 // namingForeignKeys tells the user about the keys of a queue that are no tasks.

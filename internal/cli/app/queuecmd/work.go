@@ -89,7 +89,7 @@ func (w *worker) work(ctx context.Context, q queue.Queue) error {
 	if err := checkAccess(ctx, q); err != nil {
 		return unlessStopped(ctx, err)
 	}
-	for task, err := range q.Tasks(ctx) {
+	for task, err := range q.Tasks(tellingOfPauses(ctx, w.Session, q.Name)) {
 		if err != nil {
 			return unlessStopped(ctx, err)
 		}
@@ -161,6 +161,7 @@ func (w *worker) handle(ctx context.Context, q queue.Queue, task *queue.Task) er
 	default:
 		r = w.run(ctx, task)
 		end = endingOf(r, ctx.Err() != nil, task.Attempts == w.attempts)
+		task.Cause = reasonOf(r) // never the command's output, which may have secrets
 	}
 	if err := w.store(ctx, q, task, end, reasonOf(r)); err != nil {
 		return err
