@@ -43,6 +43,33 @@ func Judge(last *Record, now time.Time, period time.Duration) Verdict {
 	return FarAhead
 }
 
+// MovedByClockChange reports whether a call finds its period done only because daylight saving time
+// has begun in the zone of now. By that clock, a whole period has passed since the last run.
+//
+// The call must not start the command all the same. It looks just like that of a scheduler which
+// calls every few minutes, and whose job would run twice.
+func MovedByClockChange(last *Record, now time.Time, period time.Duration) bool {
+	changed, _ := now.ZoneBounds()
+	_, offset := now.Zone()
+	_, offsetBefore := changed.Add(-time.Second).Zone()
+	step := time.Duration(offset-offsetBefore) * time.Second
+	missing := period - now.Sub(last.Started)
+	switch since := last.Started.Sub(changed); {
+	case changed.IsZero(), step <= 0, step >= period, since > usualSkew:
+		return false
+	case since >= 0: // cron starts the jobs of the hour that does not exist right after it
+		return missing <= step+usualSkew
+	}
+	return (missing - step).Abs() <= usualSkew
+}
+
+// AnHourShort reports whether daylight saving time in some other zone could have done the same. A
+// scheduler need not have the zone of its job.
+func AnHourShort(last *Record, now time.Time, period time.Duration) bool {
+	return period >= 2*clockChange &&
+		(period-now.Sub(last.Started)-clockChange).Abs() <= usualSkew
+}
+
 // Early returns how long a call has to wait for the period that it is meant for. Without that wait,
 // a machine that is a little behind would find the previous period done, and skip its job.
 func Early(now time.Time, period time.Duration) time.Duration {

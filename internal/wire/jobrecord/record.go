@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,12 +73,23 @@ var ErrUnreadable = errors.New("is no record of a run that this release can read
 // Parse reads the value of a record's key.
 func Parse(key string, value []byte) (*Record, error) {
 	var r Record
-	if json.Unmarshal(value, &r) != nil || r.Version != version || r.Started.IsZero() ||
+	if json.Unmarshal(value, &r) != nil || r.Version != version || !r.isInBounds() ||
 		!strings.HasPrefix(r.Holder, strings.TrimSuffix(key, Suffix)+"/") {
 		return nil, fmt.Errorf("the key %s %w: upgrade cairn, or give the lock another name",
 			words.Shown(key), ErrUnreadable)
 	}
 	return &r, nil
+}
+
+// isInBounds makes sure that the record can be written again, and its times be shown.
+func (r *Record) isInBounds() bool {
+	times := []time.Time{r.Started, r.Ended, r.LastOK.From, r.LastOK.To}
+	for _, p := range r.Pauses {
+		times = append(times, p.From, p.To)
+	}
+	const lastYear = 9000 // leaves room for a period
+	isOutside := func(t time.Time) bool { return t.Before(time.Time{}) || t.Year() > lastYear }
+	return !r.Started.IsZero() && !slices.ContainsFunc(times, isOutside)
 }
 
 // Encode returns the value of the record's key.

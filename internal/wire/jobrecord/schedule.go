@@ -14,7 +14,7 @@ const (
 	pauseRetention = 8 * day
 	maxPauses      = 12
 	// maxPeriod keeps the sums of times from an overflow.
-	maxPeriod = 3660 * day
+	maxPeriod = 36_600 * day
 )
 
 // Next returns the record of a run that starts. last may be nil.
@@ -41,6 +41,7 @@ func Next(last *Record, machine, holder string, now time.Time, period time.Durat
 // withPause adds a pause, and removes those that are old, or tell nothing more than the new one.
 func withPause(pauses []Span, next Span, period time.Duration) []Span {
 	isLong := next.length() > period+period/2
+	pauses = pauses[max(len(pauses)-maxPauses, 0):] // a later release may keep more
 	pauses = slices.DeleteFunc(slices.Clone(pauses), func(p Span) bool {
 		isOld := next.To.Sub(p.To) > max(pauseRetention, 2*p.length())
 		isRepeated := isLong && sameTimeOfDay(p.From, next.From) &&
@@ -116,6 +117,6 @@ func (r *Record) HangsAt() time.Time {
 	if period == 0 {
 		return time.Time{}
 	}
-	usual := min(r.LastOK.length(), maxPeriod)
+	usual := min(max(r.LastOK.length(), 0), maxPeriod)
 	return r.Started.Add(max(period, 2*usual) + grace(period))
 }

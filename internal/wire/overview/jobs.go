@@ -26,8 +26,8 @@ type Job struct {
 	Hangs   bool `json:"hangs"`
 }
 
-// JobOf judges a record whose Result is set.
-func JobOf(name string, r jobrecord.Record, now time.Time) Job {
+// jobOf judges a record whose Result is set.
+func jobOf(name string, r jobrecord.Record, now time.Time) Job {
 	j := Job{Name: name, Record: r, LastSuccess: r.Success().To}
 	if r.Result == jobrecord.Running {
 		j.Due, j.Failed = r.HangsAt(), r.Failures > 0
@@ -63,21 +63,32 @@ func (j *Job) Problems() (problems []Problem) {
 			p.Text = fmt.Sprintf("The job %s has failed on %s in its run of %s: %s.", name, machine,
 				started, words.Shown(j.Result))
 		}
+		p.Text += j.lastSuccess()
 		problems = append(problems, p)
 	}
 	if j.Overdue {
 		problems = append(problems, Problem{Kind: JobOverdue, Name: j.Name, Count: 1, Since: j.Due,
 			Text: fmt.Sprintf("The job %s is overdue: it has not started since %s, and its period "+
-				"is %v.", name, started, j.Period()),
+				"is %v.", name, started, j.Period()) + j.lastSuccess(),
 			Advice: "Check its scheduler on " + machine + ". " + retire})
 	}
 	if j.Hangs {
 		problems = append(problems, Problem{Kind: JobHangs, Name: j.Name, Count: 1, Since: j.Due,
 			Text: fmt.Sprintf("The job %s hangs: it has run on %s since %s, and its period is %v.",
-				name, machine, started, j.Period()),
+				name, machine, started, j.Period()) + j.lastSuccess(),
 			Advice: "No other run can start. Stop it on " + machine + "."})
 	}
 	return problems
+}
+
+func (j *Job) lastSuccess() string {
+	switch {
+	case j.Result == jobrecord.OK:
+		return ""
+	case j.LastSuccess.IsZero():
+		return " No success is known."
+	}
+	return " Its last success was at " + j.LastSuccess.UTC().Format(time.RFC3339) + "."
 }
 
 type jobs struct {
@@ -109,7 +120,7 @@ func (j *jobs) list(now time.Time) []Job {
 		r := *stored
 		_, isHeld := j.holders[r.Holder]
 		r.Result = r.ResultIf(isHeld)
-		list = append(list, JobOf(strings.TrimSuffix(key, jobrecord.Suffix), r, now))
+		list = append(list, jobOf(strings.TrimSuffix(key, jobrecord.Suffix), r, now))
 	}
 	slices.SortFunc(list, func(a, b Job) int { return strings.Compare(a.Name, b.Name) })
 	return list

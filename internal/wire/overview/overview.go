@@ -16,6 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 	"github.com/cairn-kv/cairn/internal/wire/roster"
@@ -28,6 +30,11 @@ type Key struct {
 	Lease    int64
 	Created  int64 // revision
 	Modified int64 // revision
+}
+
+// KeyOf converts a key of a response.
+func KeyOf(kv *mvccpb.KeyValue) Key {
+	return Key{string(kv.Key), string(kv.Value), kv.Lease, kv.CreateRevision, kv.ModRevision}
 }
 
 // View has what the keys say. Its memory follows the keys that exist, and a setting costs none. It

@@ -19,7 +19,7 @@ type Service struct {
 	Listed    int        `json:"listed"`    // instances that callers find
 	Lost      int        `json:"lost"`
 	// Marks are the drain marks that fit no running instance. But the keys do not tell of a drained
-	// instance without a record: only the members know that it watches its mark.
+	// instance without a record: only the members know that it watches its mark. See PutMark.
 	Marks []Mark `json:"marks,omitempty"`
 	Halt  *Halt  `json:"halt,omitempty"` // nil unless a rollout has halted
 }
@@ -70,6 +70,11 @@ type listing struct {
 	created int64
 }
 
+type mark struct {
+	place
+	isObeyed bool
+}
+
 type record struct {
 	roster.Entry // without Alive
 	service      string
@@ -80,19 +85,26 @@ type record struct {
 // services has its maps by key.
 type services struct {
 	listings map[string]listing
-	marks    map[string]place
+	marks    map[string]mark
 	records  map[string]*record
 	alive    map[string]struct{}
 }
 
 func newServices() services {
-	return services{map[string]listing{}, map[string]place{}, map[string]*record{},
+	return services{map[string]listing{}, map[string]mark{}, map[string]*record{},
 		map[string]struct{}{}}
 }
 
 // PutListed is Put for the key of an instance that a member has recognised already.
 func (v *View) PutListed(key, service, address string, created int64) {
 	v.services.putListed(key, service, address, created)
+}
+
+// PutMark is Put for a drain mark of which a member knows whether an instance obeys it.
+func (v *View) PutMark(key string, isObeyed bool) {
+	if service, address, ok := keylayout.DrainedOf(key); ok {
+		v.services.marks[key] = mark{place{service, address}, isObeyed}
+	}
 }
 
 func (s *services) putListed(key, service, address string, created int64) {
@@ -109,7 +121,7 @@ func (s *services) put(k Key, role keylayout.Role) {
 		s.putRecord(k)
 	case keylayout.RoleMark:
 		service, address, _ := keylayout.DrainedOf(k.Name)
-		s.marks[k.Name] = place{service, address}
+		s.marks[k.Name] = mark{place: place{service, address}}
 	case keylayout.RoleInstance, keylayout.RoleSetting:
 		if role == keylayout.RoleSetting && k.Lease == 0 { // with one, it may be NAME/ID = HOST:PORT
 			return
@@ -146,6 +158,7 @@ type facts struct {
 	key      string // of its listing
 	listedAt int64
 	mark     string
+	isObeyed bool
 	record   *record // a copy, with Alive
 }
 
@@ -167,8 +180,9 @@ func (s *services) list() []Service {
 			f.key, f.listedAt = key, l.created
 		}
 	}
-	for key, p := range s.marks {
-		at(p).mark = key
+	for key, m := range s.marks {
+		f := at(m.place)
+		f.mark, f.isObeyed = key, m.isObeyed
 	}
 	for key, stored := range s.records {
 		r := *stored
@@ -189,13 +203,14 @@ func serviceOf(name string, places map[string]*facts) Service {
 	for _, address := range slices.Sorted(maps.Keys(places)) {
 		f := places[address]
 		r, isListed := f.record, f.key != ""
-		if r != nil && !r.Live() && isListed && f.listedAt > r.modified {
+		runs := r != nil && r.Live()
+		if r != nil && !runs && (f.listedAt > r.modified || f.isObeyed) {
 			r = nil // another program has the address now
 		}
-		if f.mark != "" && !isListed && (r == nil || !r.Live()) {
+		if f.mark != "" && !isListed && !runs && !f.isObeyed {
 			s.Marks = append(s.Marks, Mark{f.mark, address})
 		}
-		if r == nil && !isListed {
+		if r == nil && !isListed && !f.isObeyed {
 			continue
 		}
 
@@ -204,6 +219,8 @@ func serviceOf(name string, places map[string]*facts) Service {
 		if r != nil {
 			in.describe(&r.Entry)
 			s.noteHalt(&r.Entry)
+		} else if !isListed {
+			in.State = Drained
 		}
 		s.Instances, records = append(s.Instances, in), append(records, r)
 	}
