@@ -33,6 +33,9 @@ var manualAmendments = map[string][]manualAmendment{"0.10.0": {
 	// The error names the new way to pass a variable on.
 	{"guide/run.md", "key, and set that variable where you start the program",
 		"key, or pass it on with --allow PATH"},
+	// The table of services has further columns.
+	{"guide/service.md", "RENEWED BY", "RENEWED BY ..."},
+	{"cookbook/service-discovery.md", "RENEWED BY", "RENEWED BY ..."},
 }}
 
 // Each release has the tests that follow its manual. They run here with today's program.

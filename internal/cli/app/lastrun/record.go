@@ -14,34 +14,39 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
 )
 
-// Read returns the last run under a lock, or nil, and the revision at which it has read that.
-func Read(ctx context.Context, kv client.KV, name string) (_ *jobrecord.Record, rev int64, _ error) {
+// Last is the last run under a lock.
+type Last struct {
+	*jobrecord.Record       // nil if there is none
+	ReadAt            int64 // revision
+	modified          int64
+}
+
+// Read returns the last run under a lock. Its result is never empty.
+func Read(ctx context.Context, kv client.KV, name string) (Last, error) {
 	key := name + jobrecord.Suffix
 	resp, err := kv.Get(ctx, key)
 	if err != nil {
-		return nil, 0, explain(err, name)
+		return Last{}, explain(err, name)
 	}
-	rev = resp.Header.Revision
+	last := Last{ReadAt: resp.Header.Revision}
 	if len(resp.Kvs) == 0 {
-		return nil, rev, nil
+		return last, nil
 	}
-	r, err := jobrecord.Parse(key, resp.Kvs[0].Value)
-	if err != nil || r.Result != "" {
-		return r, rev, err
+	last.modified = resp.Kvs[0].ModRevision
+	last.Record, err = jobrecord.Parse(key, resp.Kvs[0].Value)
+	if err != nil || last.Result != "" {
+		return last, err
 	}
 	// At a later revision, the runner may have stored its result and left.
-	holder, err := kv.Get(ctx, r.Holder, client.WithRev(rev), client.WithCountOnly())
+	holder, err := kv.Get(ctx, last.Holder, client.WithRev(last.ReadAt), client.WithCountOnly())
 	switch {
 	case errors.Is(err, rpctypes.ErrCompacted):
 		return Read(ctx, kv, name)
 	case err != nil:
-		return nil, 0, explain(err, name)
-	case holder.Count > 0:
-		r.Result = jobrecord.Running
-	default:
-		r.Result = jobrecord.Unknown
+		return Last{}, explain(err, name)
 	}
-	return r, rev, nil
+	last.Result = last.ResultIf(holder.Count > 0)
+	return last, nil
 }
 
 // ErrNoAccess comes with rpctypes.ErrPermissionDenied.
@@ -62,15 +67,15 @@ type Run struct {
 	record jobrecord.Record
 }
 
-// Begin stores the record of a run, if owner holds and the record is still that of the revision
-// readAt. Otherwise it returns client.ErrGuard. After an unknown outcome, call it again with the
-// same arguments.
+// Begin stores the record of a run, if owner holds and the last run is still the one that was
+// read. Otherwise it returns client.ErrGuard. After an unknown outcome, call it again with the same
+// arguments.
 func Begin(
-	ctx context.Context, kv client.KV, name string, r jobrecord.Record, owner client.Cmp, readAt int64,
+	ctx context.Context, kv client.KV, name string, r jobrecord.Record, owner client.Cmp, last Last,
 ) (*Run, error) {
 	run, key := &Run{kv, name, r}, name+jobrecord.Suffix
 	value := r.Encode()
-	resp, err := kv.Txn(ctx).If(owner, client.Compare(client.ModRevision(key), "<", readAt+1)).
+	resp, err := kv.Txn(ctx).If(owner, client.Compare(client.ModRevision(key), "=", last.modified)).
 		Then(client.OpPut(key, value)).Else(client.OpGet(key)).Commit()
 	if err != nil {
 		return nil, explain(err, name)

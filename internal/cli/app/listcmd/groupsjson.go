@@ -11,7 +11,9 @@ import (
 )
 
 // groupsAsJSON returns the JSON of protobuf, but with names and keys as text instead of base64.
-func groupsAsJSON(page *inspectpb.GroupsPage) (map[string]any, error) {
+func groupsAsJSON(
+	page *inspectpb.GroupsPage, machines map[*inspectpb.Participant]string,
+) (map[string]any, error) {
 	encoded, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(page)
 	if err != nil {
 		return nil, err
@@ -24,7 +26,11 @@ func groupsAsJSON(page *inspectpb.GroupsPage) (map[string]any, error) {
 		group := elementOf(fields, "groups", i)
 		group["name"] = asText(g.Name)
 		for j, p := range g.Participants {
-			elementOf(group, "participants", j)["key"] = asText(p.Key)
+			participant := elementOf(group, "participants", j)
+			participant["key"] = asText(p.Key)
+			if machine, isKnown := machines[p]; isKnown {
+				participant["machine"] = machine
+			}
 		}
 	}
 	return fields, nil

@@ -8,15 +8,15 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/app/lastrun"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/cli/frame/layout"
+	"github.com/cairn-kv/cairn/internal/wire/overview"
 )
 
 // findLastRuns returns the runs of "lock --once-per". A failure shall not hide the holders, so it
 // is only a note.
 func findLastRuns(
 	ctx context.Context, a *frame.Session, c *client.Client, prefix string,
-) []lastrun.Found {
-	runs, more, err := lastrun.Find(ctx, c, prefix)
+) []overview.Job {
+	runs, more, err := lastrun.Find(ctx, c, prefix, time.Now())
 	if err != nil {
 		a.Note("The last runs of 'lock --once-per' are unknown: %v", err)
 	} else if more {
@@ -26,15 +26,24 @@ func findLastRuns(
 }
 
 // printWithRuns prints the view of the holders, which may be empty, and then the last runs.
-func printWithRuns(a *frame.Session, holders frame.View, hasRows bool, runs []lastrun.Found) error {
+func printWithRuns(a *frame.Session, holders frame.View, hasRows bool, runs []overview.Job) error {
 	if len(runs) == 0 {
 		return a.Print(holders)
 	}
+	var problems []overview.Problem
+	for i := range runs {
+		problems = append(problems, runs[i].Problems()...)
+	}
+	defer noteProblems(a, problems)
+
 	fields := map[string]any{}
 	if ofHolders, ok := holders.JSON.(map[string]any); ok {
 		fields = ofHolders
 	}
 	fields["last_runs"] = runs
+	if len(problems) > 0 {
+		fields["problems"] = problems
+	}
 	return a.Print(frame.View{JSON: fields, Simple: func(t *frame.Text) {
 		if hasRows {
 			holders.Simple(t)
@@ -44,7 +53,8 @@ func printWithRuns(a *frame.Session, holders frame.View, hasRows bool, runs []la
 	}})
 }
 
-func printRuns(t *frame.Text, runs []lastrun.Found) {
+// printRuns keeps the result at the end of the line, where scripts look for it.
+func printRuns(t *frame.Text, runs []overview.Job) {
 	var rows frame.Text
 	rows.Line("NAME\tLAST RUN\tMACHINE\tTOOK\tRESULT")
 	for _, r := range runs {
@@ -55,7 +65,5 @@ func printRuns(t *frame.Text, runs []lastrun.Found) {
 		rows.Line("%s\t%s\t%s\t%s\t%s", words.Shown(r.Name), r.Started.UTC().Format(time.RFC3339),
 			words.Shown(r.Machine), took, words.Shown(r.Result))
 	}
-	w := layout.NewColumnWriter(t, 2)
-	_, _ = rows.WriteTo(w) // writes to memory do not fail
-	_ = w.Flush()
+	writeColumns(t, &rows)
 }

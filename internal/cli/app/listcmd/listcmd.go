@@ -9,6 +9,8 @@ import (
 
 // Commands returns locks, services and ls.
 func Commands(s *frame.Session) []*cobra.Command {
-	services := withWait(s, serviceListing.command(s))
-	return []*cobra.Command{lockListing.command(s), services, listCommand(s)}
+	locks := groupCommand(s, "locks",
+		"Lists locks and elections, with their holders and waiters in order", listLocks)
+	services := groupCommand(s, "services", "Lists services and their instances", listServices)
+	return []*cobra.Command{locks, withWait(s, services), listCommand(s)}
 }

@@ -107,16 +107,13 @@ func TestADrainedInstanceStaysInTheList(t *testing.T) {
 	require.Equal(t, "a:1 of web is drained. To restore it, delete the key web/a:1/drained\n", stderr)
 	for line, want := range map[string]string{
 		"services web/":         `^No services were found.\n$`,
-		"services web/ -w json": `^{"revision": ?"\d+"}\n$`,
+		"services web/ -w json": `^{"revision":"\d+","services":.*"listed":false.*"state":"drained"`,
 	} {
 		stdout, _ = m.Run(0, "", line)
 		require.Regexp(t, want, stdout)
 	}
 	m.Put(m.NewLease(), "web/c:1", `{"Addr":"c:1"}`)
-	stdout, _ = m.Run(0, "", "services -w json")
-	require.Contains(t, stdout, `"name":"web"`)
-	require.Contains(t, stdout, `"key":"web/c:1"`)
-	require.NotContains(t, stdout, "a:1")
+	require.Equal(t, []string{"b:1", "c:1"}, readJSON(t, m, "services").addresses())
 	m.OK("del web/c:1")
 	m.OK("del web/a:1/drained")
 	await("b:1 drainable=false; a:1 drainable=true; ")

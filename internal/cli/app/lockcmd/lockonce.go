@@ -21,6 +21,9 @@ import (
 // know whether the holder runs this period, and exit code 75 could be wrong.
 const recordWithin = handoverLimit + time.Second
 
+// watchDelay spares the watch of the record to a caller that finds the lock free.
+const watchDelay = 100 * time.Millisecond
+
 // errStarted means that another caller has started the command in this period.
 var errStarted = errors.New("the command has been started in this period")
 
@@ -29,7 +32,7 @@ type periodicJob struct {
 	*frame.Session
 	*lockRequest
 	c    *client.Client
-	last *jobrecord.Record // as it was read last
+	last lastrun.Last // as it was read last
 }
 
 func lockOncePerPeriod(
@@ -42,7 +45,7 @@ func lockOncePerPeriod(
 	j := &periodicJob{Session: a, lockRequest: r, c: c}
 	err := j.lockAndRun(ctx)
 	if errors.Is(err, errStarted) {
-		return j.explainSkip()
+		return j.explainSkip(time.Now())
 	}
 	if errors.Is(err, lastrun.ErrNoAccess) {
 		return fmt.Errorf("%w. Root can allow both: %s", err, a.GrantCommand(r.name))
@@ -57,20 +60,24 @@ func (j *periodicJob) lockAndRun(ctx context.Context) error {
 	giveUp := time.Now().Add(max(j.wait, recordWithin))
 	reach, cancel := reachable(ctx, j.Session, j.lockRequest)
 	defer cancel()
-	_, rev, err := j.due(reach)
-	if err != nil {
+	if err := j.read(reach); err != nil {
 		return err
+	}
+	if !j.isDue(time.Now()) {
+		return errStarted
 	}
 
 	// A waiter leaves when another caller starts the command, and not only when that has ended.
 	waiting, endWait := context.WithCancelCause(ctx)
 	defer endWait(nil)
-	go func() {
-		if awaitStart(waiting, j.c, *j.lockRequest, rev) {
+	request, rev := *j.lockRequest, j.last.ReadAt
+	watch := time.AfterFunc(watchDelay, func() {
+		if awaitStart(waiting, j.c, request, rev) {
 			endWait(errStarted)
 		}
-	}()
+	})
 	h, err := takeLock(waiting, reach, j.Session, j.c, j.lockRequest, giveUp)
+	watch.Stop()
 	endWait(nil)
 	if err != nil {
 		if errors.Is(context.Cause(waiting), errStarted) {
@@ -83,11 +90,11 @@ func (j *periodicJob) lockAndRun(ctx context.Context) error {
 }
 
 // awaitStart reports whether a run of the present period has begun after a revision. It is only a
-// shortcut: the holder of the lock reads the record again.
+// shortcut: the holder of the lock stores its record only if no other has come.
 func awaitStart(ctx context.Context, c *client.Client, r lockRequest, rev int64) bool {
 	for range c.Watch(ctx, r.name+jobrecord.Suffix, client.WithRev(rev+1)) {
-		last, _, err := lastrun.Read(ctx, c, r.name)
-		if err == nil && jobrecord.Judge(last, time.Now(), r.period) != jobrecord.Due {
+		last, err := lastrun.Read(ctx, c, r.name)
+		if err == nil && jobrecord.Judge(last.Record, time.Now(), r.period) != jobrecord.Due {
 			return true
 		}
 	}
@@ -106,17 +113,15 @@ func (j *periodicJob) awaitPeriod(ctx context.Context) error {
 	}
 }
 
-// due reads the record. It returns errStarted unless the command may start at the time now.
-func (j *periodicJob) due(ctx context.Context) (now time.Time, rev int64, err error) {
-	err = frame.Retry(ctx, func() (err error) {
-		j.last, rev, err = lastrun.Read(ctx, j.c, j.name)
+func (j *periodicJob) read(ctx context.Context) error {
+	return frame.Retry(ctx, func() (err error) {
+		j.last, err = lastrun.Read(ctx, j.c, j.name)
 		return err
 	})
-	now = time.Now()
-	if err == nil && jobrecord.Judge(j.last, now, j.period) != jobrecord.Due {
-		err = errStarted
-	}
-	return now, rev, err
+}
+
+func (j *periodicJob) isDue(now time.Time) bool {
+	return jobrecord.Judge(j.last.Record, now, j.period) == jobrecord.Due
 }
 
 // begin stores the record before the command starts, so that no crash allows a second start.
@@ -130,23 +135,37 @@ func (j *periodicJob) begin(
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(h.Context(), cancel)()
-	if err := j.awaitPeriod(ctx); err != nil { // the wait for the lock may have been long
-		return nil, err
+
+	run, err := j.storeStart(ctx, h, machine)
+	if errors.Is(err, client.ErrGuard) { // the record has changed before the lock was free
+		if err := j.read(ctx); err != nil {
+			return nil, err
+		}
+		run, err = j.storeStart(ctx, h, machine)
 	}
-	now, rev, err := j.due(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var run *lastrun.Run
-	record := jobrecord.Record{Machine: machine, Started: now, Holder: h.mutex.Key()}
-	err = frame.Retry(ctx, func() (err error) {
-		run, err = lastrun.Begin(ctx, j.c, j.name, record, h.Owner(), rev)
-		return err
-	})
 	if errors.Is(err, client.ErrGuard) {
 		err = fmt.Errorf("%s was not started: %w", j.command[0], lock.ErrLost)
 	}
 	return func(r supervise.Result, err error) { j.end(run, r, err) }, err
+}
+
+// storeStart relies on the last read. It returns client.ErrGuard if that is outdated.
+func (j *periodicJob) storeStart(
+	ctx context.Context, h *holding, machine string,
+) (run *lastrun.Run, err error) {
+	if err := j.awaitPeriod(ctx); err != nil { // the wait for the lock may have been long
+		return nil, err
+	}
+	now := time.Now()
+	if !j.isDue(now) {
+		return nil, errStarted
+	}
+	record := jobrecord.Next(j.last.Record, machine, h.mutex.Key(), now, j.period)
+	err = frame.Retry(ctx, func() (err error) {
+		run, err = lastrun.Begin(ctx, j.c, j.name, record, h.Owner(), j.last)
+		return err
+	})
+	return run, err
 }
 
 // end stores the result. failure is the error of "lock".
@@ -156,7 +175,7 @@ func (j *periodicJob) end(run *lastrun.Run, r supervise.Result, failure error) {
 	defer cancel()
 	store := func() error { return run.End(ctx, ended, result) }
 	if r.NotStarted { // another machine may be able to start it
-		store = func() error { return run.Cancel(ctx, j.last) }
+		store = func() error { return run.Cancel(ctx, j.last.Record) }
 	}
 	if err := frame.Retry(ctx, store); err != nil {
 		_, _ = fmt.Fprintf(j.Stderr, "The result (%s) may not be stored: %v\n", result, err)
@@ -174,18 +193,25 @@ func resultOf(r supervise.Result, failure error) string {
 }
 
 // explainSkip writes to standard error, because standard output belongs to the command.
-func (j *periodicJob) explainSkip() error {
-	now := time.Now()
+func (j *periodicJob) explainSkip(now time.Time) error {
 	run := fmt.Sprintf("%s started %s at %s (result: %s)", words.Shown(j.last.Machine),
 		words.Shown(j.name), j.last.Started.UTC().Format(time.RFC3339), words.Shown(j.last.Result))
 	ahead := j.last.Started.Sub(now).Round(time.Second)
-	switch jobrecord.Judge(j.last, now, j.period) {
-	case jobrecord.FarAhead:
+	free := j.Command("del", []string{j.name + jobrecord.Suffix}, "")
+	switch verdict := jobrecord.Judge(j.last.Record, now, j.period); {
+	case verdict == jobrecord.FarAhead:
 		return fmt.Errorf("%s, which is %v ahead of this machine's clock. The command cannot "+
 			"start here before then. Set the clocks right. If that time is wrong, also run: %s",
-			run, ahead, j.Command("del", []string{j.name + jobrecord.Suffix}, ""))
-	case jobrecord.Ahead:
+			run, ahead, free)
+	case verdict == jobrecord.Ahead:
 		run += fmt.Sprintf(", which is %v ahead of this machine's clock", ahead)
+	case jobrecord.MovedByClockChange(j.last.Record, now, j.period):
+		return fmt.Errorf("the command was not started: %s, and daylight saving time has moved "+
+			"this call into the same period. Half of the period prevents that. To make up for "+
+			"the run, call again after: %s", run, free)
+	case jobrecord.AnHourShort(j.last.Record, now, j.period):
+		run += ". If daylight saving time has moved this call, a run is lost: give the job half " +
+			"of its period"
 	}
 	_, _ = fmt.Fprintf(j.Stderr, "Skipped: %s.\n", run)
 	return nil

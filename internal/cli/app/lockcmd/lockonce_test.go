@@ -1,0 +1,29 @@
+package lockcmd
+
+import (
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
+)
+
+func TestACallSaysThatDaylightSavingTimeHasCostItsRun(t *testing.T) {
+	london, err := time.LoadLocation("Europe/London")
+	require.NoError(t, err)
+	var stderr strings.Builder
+	j := periodicJob{Session: &frame.Session{Program: &frame.Program{Stderr: &stderr}},
+		lockRequest: &lockRequest{name: "job", period: 24 * time.Hour}}
+	j.last.Record = &jobrecord.Record{Started: time.Date(2027, 3, 28, 0, 30, 0, 0, london)}
+	next := time.Date(2027, 3, 29, 0, 30, 0, 0, london)
+
+	require.NoError(t, j.explainSkip(j.last.Started.Add(time.Minute)))
+	require.NotContains(t, stderr.String(), "daylight")
+	require.ErrorContains(t, j.explainSkip(next), "daylight saving time has moved this call")
+	require.NoError(t, j.explainSkip(next.UTC()), "only its scheduler has that zone")
+	require.Contains(t, stderr.String(), "If daylight saving time has moved this call")
+}
