@@ -93,7 +93,7 @@ func (j *Job) lastSuccess() string {
 
 type jobs struct {
 	records map[string]*jobrecord.Record // by key
-	holders map[string]struct{}          // the keys of all locks: a record may come after its holder
+	holders map[string]struct{}          // the keys of all locks: a record may come later
 }
 
 func newJobs() jobs { return jobs{map[string]*jobrecord.Record{}, map[string]struct{}{}} }

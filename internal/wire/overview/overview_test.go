@@ -64,7 +64,7 @@ func TestWhichInstanceIsLost(t *testing.T) {
 		{"a stop begins", record{State: roster.Stopping}, alive, Stopping, fine},
 		{"a stop", record{State: roster.Ended, Cause: roster.CauseStopped}, dead, Ended, fine},
 		{"a kill after a slow stop", record{State: roster.Stopping}, dead, Ended, fine},
-		{"an exit with 0", record{State: roster.Ended, Cause: "the program has ended: exit status 0"},
+		{"an exit with 0", record{State: roster.Ended, Cause: roster.CauseEnded + "exit status 0"},
 			dead, Ended, fine},
 		{"its turn", record{State: roster.Healthy, Step: roster.Restarting}, alive, Restarting, fine},
 		{"its try", record{State: roster.Starting, Step: roster.Trying}, alive, Starting, fine},

@@ -63,7 +63,10 @@ func (s *Service) Problems() (problems []Problem) {
 }
 
 // place is an address in a service.
-type place struct{ service, address string }
+type place struct {
+	service string
+	address string
+}
 
 type listing struct {
 	place
@@ -123,7 +126,7 @@ func (s *services) put(k Key, role keylayout.Role) {
 		service, address, _ := keylayout.DrainedOf(k.Name)
 		s.marks[k.Name] = mark{place: place{service, address}}
 	case keylayout.RoleInstance, keylayout.RoleSetting:
-		if role == keylayout.RoleSetting && k.Lease == 0 { // with one, it may be NAME/ID = HOST:PORT
+		if role == keylayout.RoleSetting && k.Lease == 0 { // with one, it may be HOST:PORT
 			return
 		}
 		if in, ok := keylayout.InstanceOf(k.Name, k.Value, k.Lease); ok {

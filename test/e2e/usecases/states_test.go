@@ -28,7 +28,7 @@ func TestAnInstanceStaysInViewWithItsEnding(t *testing.T) {
 	}
 	start := func(name, script string) *command {
 		c := s.bystander("run", "--service", name, "--addr", process.FreeAddr(t), "--ttl", "3",
-			"--health", "tcp://"+s.member.Client, "--shutdown-delay", "0s", "--", "sh", "-c", script)
+			"--health", "tcp://"+s.member.Client, "--shutdown-delay=0s", "--", "sh", "-c", script)
 		list(name, ` healthy `)
 		return c
 	}
