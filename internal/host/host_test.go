@@ -55,6 +55,8 @@ type rig struct {
 	maxRequest int // 0 stands for 1 MiB
 	// What the engine's Record calls first, if anything.
 	onRecord atomic.Pointer[func()]
+	// The same for its Commit.
+	onCommit atomic.Pointer[func()]
 	// The largest database that the host compares at its start.
 	checkAtStart int64
 	// Whom the host asks, if anybody.

@@ -23,8 +23,8 @@ import (
 )
 
 // lan joins real hosts in one bubble of virtual time. It sends each message through the codec of
-// package peer, and delivers it after a short time. Messages from one member to another stay in
-// order.
+// package peer, and delivers it after a short time. As there, entries and other messages have a
+// stream each, whose reader does the work for them.
 type lan struct {
 	mu   sync.Mutex
 	rigs map[uint64]*rig
@@ -38,12 +38,17 @@ type lan struct {
 // lanDelay is how long a message is under way.
 const lanDelay = 200 * time.Microsecond
 
+type lanStream struct {
+	to      uint64
+	entries bool
+}
+
 // port is one member's transport.
 type port struct {
 	nowhere
 	id     cluster.ID
 	lan    *lan
-	out    map[uint64]*mailbox[*raftpb.Message]
+	out    map[lanStream]*mailbox[*raftpb.Message]
 	codecs map[uint64]*peer.Loopback
 	// requests are requests of other members that are being answered.
 	requests sync.WaitGroup
@@ -54,12 +59,15 @@ func (p *port) Stop() { p.requests.Wait(); p.nowhere.Stop() }
 
 func (p *port) Send(ms []*raftpb.Message) {
 	for _, m := range ms {
-		box := p.out[m.GetTo()]
+		s := lanStream{m.GetTo(), m.GetType() == raftpb.MsgApp}
+		box := p.out[s]
 		if box == nil {
 			box = newMailbox[*raftpb.Message]()
-			p.out[m.GetTo()] = box
-			p.codecs[m.GetTo()] = peer.NewLoopback(p.id, cluster.ID(m.GetTo()))
-			go p.lan.carry(box)
+			p.out[s] = box
+			go p.lan.carry(s, box)
+		}
+		if p.codecs[s.to] == nil {
+			p.codecs[s.to] = peer.NewLoopback(p.id, cluster.ID(s.to))
 		}
 		decoded, err := p.codecs[m.GetTo()].Carry(m)
 		if err != nil {
@@ -78,7 +86,8 @@ func (p *port) Level(cluster.ID) wire.Level {
 	return wire.CurrentLevel
 }
 
-func (l *lan) carry(box *mailbox[*raftpb.Message]) {
+func (l *lan) carry(s lanStream, box *mailbox[*raftpb.Message]) {
+	relieve := func() { go l.carry(s, box) }
 	for {
 		select {
 		case <-l.stop:
@@ -87,23 +96,39 @@ func (l *lan) carry(box *mailbox[*raftpb.Message]) {
 		}
 		time.Sleep(lanDelay)
 		ms, _ := box.take(nil)
+		var receiver *Host
 		for _, m := range ms {
-			l.deliver(m)
+			if h := l.receiverOf(m); h != nil {
+				receiver = h
+				_ = NewInbox(h).Add(context.Background(), m)
+			}
+		}
+		if receiver != nil && NewInbox(receiver).Work(s.entries, relieve) {
+			return
 		}
 	}
 }
 
+// deliver brings a message beside the streams.
 func (l *lan) deliver(m *raftpb.Message) {
+	if h := l.receiverOf(m); h != nil {
+		_ = h.Process(context.Background(), m)
+	}
+}
+
+// receiverOf returns nil if the message does not arrive.
+func (l *lan) receiverOf(m *raftpb.Message) *Host {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	r := l.rigs[m.GetTo()]
 	held := l.hold != nil && l.hold(m)
 	if l.etcd.Load() && m.GetType() == raftpb.MsgProp {
 		m.LogTerm = nil
 	}
-	l.mu.Unlock()
-	if r != nil && !held {
-		_ = r.h.Process(context.Background(), m)
+	if r == nil || held {
+		return nil
 	}
+	return r.h
 }
 
 // actAsEtcd sets what the members take each other for. It waits for the rounds that are under way:
@@ -131,7 +156,7 @@ func (l *lan) join(r *rig) *Host {
 		return &port{
 			id:     h.MemberID(),
 			lan:    l,
-			out:    map[uint64]*mailbox[*raftpb.Message]{},
+			out:    map[lanStream]*mailbox[*raftpb.Message]{},
 			codecs: map[uint64]*peer.Loopback{},
 		}
 	}

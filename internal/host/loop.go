@@ -1,7 +1,6 @@
 package host
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -32,30 +31,18 @@ type (
 // loopInputs is what waits for the loop. The mailbox holds the inputs above.
 type loopInputs struct {
 	*mailbox[any]
-	messages chan *raftpb.Message // from peers
+	messages chan *raftpb.Message // from peers; only a round takes them
 }
 
 func newLoopInputs() loopInputs {
 	return loopInputs{newMailbox[any](), make(chan *raftpb.Message, inboxSize)}
 }
 
-// deliver queues a message of a peer. It waits while the queue is full.
-func (in *loopInputs) deliver(ctx context.Context, stop <-chan struct{}, m *raftpb.Message) error {
-	select {
-	case in.messages <- m:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-stop:
-		return wire.ErrStopped
-	}
-}
-
 // looper runs the rounds of the replica. A round tells the replica what has happened, and carries
-// out its decisions.
+// out its decisions. It waits for no disk and no socket.
 //
-// To wake a goroutine costs more than a round. So the WAL writer and the applier run the round for
-// their own reports, unless a round is under way. The loop runs all other rounds.
+// To wake a goroutine costs more than a round. So the goroutine that has an input runs the round:
+// the reader of a stream, the WAL writer, the applier, or a caller. The loop runs the other rounds.
 type looper struct {
 	*Host
 	// turn holds a token during a round, and after the stop. It guards the fields below.
@@ -71,12 +58,15 @@ type looper struct {
 }
 
 func newLooper(h *Host, r *replica.Replica) *looper {
-	return &looper{Host: h, r: r, turn: make(chan struct{}, 1), timer: time.NewTimer(0)}
+	l := &looper{Host: h, r: r, turn: make(chan struct{}, 1), timer: time.NewTimer(0)}
+	l.turn <- struct{}{} // peers may connect while the host still starts
+	return l
 }
 
-// loop runs a round for each message and each tick. The first round elects an only voter.
+// loop runs a round for each tick, and when it is woken. The first round elects an only voter.
 func (l *looper) loop() {
 	defer l.timer.Stop()
+	<-l.turn
 	for {
 		select {
 		case <-l.life.stop:
@@ -85,27 +75,75 @@ func (l *looper) loop() {
 			return
 		case <-l.loopBox.wake:
 			l.turn <- struct{}{}
-		case m := <-l.loopBox.messages:
-			l.turn <- struct{}{}
-			l.receive(m)
 		case <-l.timer.C:
 			l.turn <- struct{}{}
 			l.timerAt = 0
 		}
-		l.round()
-		<-l.turn
+		l.handOver(l.roundInTurn())
 	}
 }
 
-// roundSoon runs a round on the calling goroutine. If a round is under way, it leaves the next one
-// to the loop.
+// roundSoon runs a round on the calling goroutine, which neither writes nor applies. If a round is
+// under way, it leaves the next one to the loop.
 func (l *looper) roundSoon() {
 	select {
 	case l.turn <- struct{}{}:
-		l.round()
-		<-l.turn
+		l.handOver(l.roundInTurn())
 	default:
 		l.loopBox.wake.raise()
+	}
+}
+
+// finish runs a round on the calling goroutine, and those of its chores that the caller may do.
+// If one of them takes long, a later round calls relieve, and finish returns true in the end.
+func (l *looper) finish(by runner, relieve func()) (relieved bool) {
+	select {
+	case l.turn <- struct{}{}:
+	case <-l.life.stop:
+		return false
+	}
+	all := l.roundInTurn()
+	own := shareOf(all, circumstances{by: by, leads: l.IsLeader(),
+		quickLog: l.log.duty.isQuick(), quickMachine: l.applier.duty.isQuick()})
+	l.handOver(chores{write: all.write && !own.write, apply: all.apply && !own.apply})
+
+	// The apply comes first: it is the shorter one, and callers wait for it.
+	if own.apply && l.applier.lend(relieve) {
+		return true // relieveBorrowers has passed the write on
+	}
+	if !own.write {
+		return false
+	}
+	wrote, relieved := l.log.lend(relieve)
+	if relieved {
+		l.roundSoon()
+		return true
+	}
+	return wrote && l.finish(afterWrite, relieve)
+}
+
+// roundInTurn runs a round, and ends the turn that the caller has taken.
+func (l *looper) roundInTurn() chores {
+	todo := l.round()
+	<-l.turn
+	return todo
+}
+
+// handOver wakes the goroutines whose chores these are.
+func (l *looper) handOver(todo chores) {
+	if todo.write {
+		l.log.jobs.wake.raise()
+	}
+	if todo.apply {
+		l.applies.wake.raise()
+	}
+}
+
+// relieveBorrowers replaces the goroutines that hang in a write or an apply of another one.
+func (l *looper) relieveBorrowers(now time.Duration) {
+	l.log.duty.relieveIfLate(now)
+	if l.applier.duty.relieveIfLate(now) {
+		l.handOver(chores{write: true}) // the borrower may have meant to write next
 	}
 }
 
@@ -126,21 +164,13 @@ func (l *looper) close() {
 	answer(l.out.Answers)
 }
 
-// receive brings a message of another member, and those behind it.
-func (l *looper) receive(m *raftpb.Message) {
-	l.r.Receive(m)
-	for range inboxSize {
-		select {
-		case m := <-l.loopBox.messages:
-			l.r.Receive(m)
-		default:
-			return
-		}
+// round returns the chores that it has queued. It wakes nobody for them.
+func (l *looper) round() chores {
+	for range len(l.loopBox.messages) {
+		l.r.Receive(<-l.loopBox.messages)
 	}
-}
-
-func (l *looper) round() {
 	now := l.now()
+	l.relieveBorrowers(now)
 	l.observePeers(now)
 	l.box, _ = l.loopBox.take(l.box)
 	for i, m := range l.box {
@@ -175,6 +205,7 @@ func (l *looper) round() {
 		l.timerAt = at
 		l.timer.Reset(at - l.now())
 	}
+	return chores{write: len(l.out.Append) > 0, apply: len(l.out.Apply) > 0}
 }
 
 // observePeers tells the replica how this member is connected with the others.
@@ -235,10 +266,10 @@ func (l *looper) carryOut(out *replica.Output) {
 		l.life.spawn(func() { l.readLog(q) })
 	}
 	for _, j := range out.Append {
-		l.log.jobs.put(j)
+		l.log.jobs.add(j)
 	}
 	for _, j := range out.Apply {
-		l.applies.put(applyWork{job: j})
+		l.applies.add(applyWork{job: j})
 	}
 	answer(out.Answers)
 	for _, index := range out.Discard {

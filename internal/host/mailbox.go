@@ -61,3 +61,16 @@ func (m *mailbox[T]) take(buf []T) (items []T, closed bool) {
 	m.items = buf[:0]
 	return items, m.closed
 }
+
+// takeIf is take for a goroutine that can handle only some batches. It leaves any other batch.
+func (m *mailbox[T]) takeIf(buf []T, fits func([]T) bool) (items []T, taken bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !fits(m.items) {
+		return buf, false
+	}
+	items = m.items
+	clear(buf)
+	m.items = buf[:0]
+	return items, true
+}

@@ -17,8 +17,15 @@ func (h *Host) Read(ctx context.Context) error {
 	}
 	h.reads.Add(1)
 	t := h.ticketFor(ctx)
-	if !h.loopBox.put(readRequest{t}) {
+	alone := h.reading.Add(1) == 1
+	defer h.reading.Add(-1)
+	if !h.loopBox.add(readRequest{t}) {
 		return wire.ErrStopped
+	}
+	if alone {
+		h.rounds.roundSoon()
+	} else {
+		h.loopBox.wake.raise() // the reads that come until the loop runs share its round
 	}
 	// As with a command, the wait is not ended by ctx: it is answered within the request timeout in
 	// any case.

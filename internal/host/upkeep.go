@@ -27,6 +27,9 @@ func newUpkeep(h *Host) *upkeep {
 // due reports whether a step waits to be taken.
 func (u *upkeep) due() bool { return u.pause == nil && (u.compact.due() || u.index.due()) }
 
+// wanted reports whether run has something to do: a step, or the beginning of a compaction.
+func (u *upkeep) wanted() bool { return u.due() || (u.pause == nil && u.compact.begins()) }
+
 // share returns how long the steps may run. applying is the time that the last batches took. If
 // compactions fall behind, writers have to slow down, or the database would grow to its quota.
 func (u *upkeep) share(applying time.Duration) time.Duration {

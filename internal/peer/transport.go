@@ -52,6 +52,8 @@ type Config struct {
 
 	Raft   Raft
 	Member Member
+	// Inbox gets the messages of the streams. If it is nil, Raft.Process does.
+	Inbox Inbox
 	// ChecksRemoval is set if the member reads RemovalClaims. Otherwise it believes each peer.
 	ChecksRemoval bool
 	// Holds returns the position of this member. nil stands for a member without data.
@@ -152,6 +154,9 @@ type Transport struct {
 // New returns a Transport without peers. It starts no goroutine.
 func New(cfg Config) *Transport {
 	cfg = cfg.withDefaults()
+	if cfg.Inbox == nil {
+		cfg.Inbox = passingInbox{cfg.Raft}
+	}
 	me, err := newIdentity(&cfg)
 	if err != nil {
 		panic(fmt.Sprintf("expected versions that every member can read: %v", err))

@@ -40,6 +40,7 @@ func (s *Server) connect(h *host.Host) host.Transport {
 		Version:           Version,
 		MinClusterVersion: minClusterVersion,
 		Raft:              h,
+		Inbox:             host.NewInbox(h),
 		Member:            peerService{h, s},
 		ChecksRemoval:     true,
 		Holds:             func() history.Position { return h.View().Position() },

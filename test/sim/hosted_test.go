@@ -252,7 +252,10 @@ func (p *hosted) serveImage(reply func(*image, error)) {
 }
 
 func (p *hosted) deliver(msg *raftpb.Message) error {
-	_ = p.host.Process(p.ctx, msg) // it does not wait: the loop has emptied its inbox
+	inbox := host.NewInbox(p.host)
+	_ = inbox.Add(p.ctx, msg) // it does not wait: the rounds have emptied the inbox
+	// Each message has a reader of its own, so none needs a successor.
+	p.l.running.Go(func() { inbox.Work(msg.GetType() == raftpb.MsgApp, func() {}) })
 	return nil
 }
 
