@@ -1,0 +1,191 @@
+package programs
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+	"github.com/cairn-kv/cairn/internal/wire/overview"
+)
+
+const (
+	// keyBytes estimates the memory of a key without its name and value, here and in the view.
+	keyBytes = 160
+	// maxValue is the size of the largest value that is read. That of go-micro describes each
+	// method of its service.
+	maxValue = 256 << 10
+	// reservedTasks is the number of keys that a folder of a queue gets also if other queues have
+	// used up the memory for tasks. So one long queue hides no problem of another one.
+	reservedTasks = 100
+)
+
+var errTooMany = errors.New("the keys of the programs exceed their memory")
+
+// heldKeys has the keys of an overview.View, within a bound.
+//
+// Only a queue can be cut without a wrong result, because its oldest tasks show its problems. So
+// tasks get half of the memory. A record without the other keys of its instance or job would look
+// like a failure, so beyond the whole memory there is no view.
+type heldKeys struct {
+	view     *overview.View
+	sizes    btree.Map[string, int64] // by name; in order, to find the deleted keys of a range
+	bytes    int64
+	maxBytes int64
+	inFolder map[string]int    // the number of held keys in each folder of a queue
+	cutAt    map[string]string // the first key of such a folder that was left out
+	changed  bool
+}
+
+func newHeldKeys(maxBytes int64) *heldKeys {
+	return &heldKeys{view: overview.New(), maxBytes: maxBytes, inFolder: map[string]int{},
+		cutAt: map[string]string{}}
+}
+
+// takeChanged reports whether the view has changed since the last call.
+func (h *heldKeys) takeChanged() (changed bool) {
+	changed, h.changed = h.changed, false
+	return changed
+}
+
+// update takes the changes of a range after a revision.
+func (h *heldKeys) update(kv mvcc.View, r wire.Range, since int64) (err error) {
+	var deleted []string
+	h.sizes.Ascend(r.Lo, func(name string, _ int64) bool {
+		inside := r.Contains(name)
+		if inside && !kv.Has(name) {
+			deleted = append(deleted, name)
+		}
+		return inside
+	})
+	for _, name := range deleted {
+		h.drop(name)
+	}
+
+	kv.Each(r, func(e mvcc.Entry) bool {
+		if e.ModRevision() > since {
+			err = h.take(kv, e)
+		}
+		return err == nil
+	})
+	return err
+}
+
+// take puts a key into the view, if it belongs to a program.
+func (h *heldKeys) take(kv mvcc.View, e mvcc.Entry) error {
+	meta := e.Meta()
+	k := overview.Key{Name: e.Key(), Lease: meta.LeaseID, Created: meta.CreateRevision,
+		Modified: meta.ModRevision}
+	if meta.ValueSize > 0 && meta.ValueSize <= maxValue && overview.NeedsValue(k.Name, k.Lease) {
+		record, err := kv.Load(e)
+		if err != nil {
+			return err
+		}
+		k.Value = record.Fields().Value
+	}
+	h.drop(k.Name)
+	role := keylayout.RoleOf(k.Name, k.Value, k.Lease)
+	if !belongsToProgram(k, role) {
+		return nil
+	}
+
+	k.Name = strings.Clone(k.Name) // it would keep a whole slab of the keyspace in memory
+	if folder, ok := queueFolderOf(k.Name); ok && !h.admitTask(folder, k.Name) {
+		return nil
+	}
+	size := sizeOf(k, role)
+	h.view.Put(k)
+	h.sizes.Set(k.Name, size)
+	h.bytes, h.changed = h.bytes+size, true
+	if h.bytes > h.maxBytes {
+		return errTooMany
+	}
+	return nil
+}
+
+// sizeOf estimates the memory of a key. The view keeps what a record says, and of an instance only
+// its address.
+func sizeOf(k overview.Key, role keylayout.Role) int64 {
+	size := keyBytes + len(k.Name)
+	if role == keylayout.RoleRecord || role == keylayout.RoleJob || role == keylayout.RoleClaim {
+		return int64(size + len(k.Value))
+	}
+	return int64(size + min(len(k.Value), keyBytes))
+}
+
+func belongsToProgram(k overview.Key, role keylayout.Role) bool {
+	if role != keylayout.RoleSetting {
+		return true
+	}
+	if k.Lease == 0 {
+		return false
+	}
+	_, isInstance := keylayout.InstanceOf(k.Name, k.Value, k.Lease)
+	return isInstance
+}
+
+// queueFolderOf returns the key of a queue without its ID.
+func queueFolderOf(name string) (folder string, ok bool) {
+	k, ok := keylayout.SplitQueueKey(name)
+	return strings.TrimSuffix(name, k.ID), ok
+}
+
+// admitTask counts a key of a queue, or notes that it is left out.
+func (h *heldKeys) admitTask(folder, name string) bool {
+	if first, isCut := h.cutAt[folder]; isCut && name >= first {
+		return false
+	}
+	if h.bytes >= h.maxBytes/2 && h.inFolder[folder] >= reservedTasks {
+		h.cutAt[folder] = name
+		return false
+	}
+	h.inFolder[folder]++
+	return true
+}
+
+func (h *heldKeys) drop(name string) {
+	size, held := h.sizes.Get(name) // Delete would change the tree also for a key that it lacks
+	if !held {
+		return
+	}
+	h.sizes.Delete(name)
+	h.view.Delete(name)
+	h.bytes, h.changed = h.bytes-size, true
+	if folder, ok := queueFolderOf(name); ok {
+		h.inFolder[strings.Clone(folder)]-- // the map keeps the key of each assignment
+		if h.inFolder[folder] == 0 {
+			delete(h.inFolder, folder)
+		}
+	}
+}
+
+// refill takes the tasks that were left out, as far as there is room now.
+func (h *heldKeys) refill(kv mvcc.View) (err error) {
+	for _, folder := range slices.Sorted(maps.Keys(h.cutAt)) {
+		rest := wire.Range{Lo: h.cutAt[folder], Hi: folder + ":"} // the character after the digits
+		delete(h.cutAt, folder)
+		kv.Each(rest, func(e mvcc.Entry) bool {
+			err = h.take(kv, e)
+			return err == nil && h.cutAt[folder] == ""
+		})
+		if err != nil {
+			h.cutAt[folder] = rest.Lo
+			return err
+		}
+	}
+	return nil
+}
+
+func (h *heldKeys) partialQueues() map[string]bool {
+	names := map[string]bool{}
+	for _, first := range h.cutAt {
+		k, _ := keylayout.SplitQueueKey(first)
+		names[k.Queue] = true
+	}
+	return names
+}
