@@ -12,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/api/plainkv"
@@ -57,6 +58,8 @@ func (s *Server) web() (*web, error) {
 	for _, mux := range []*access.Mux{clients, metrics} {
 		mux.Handle(survey.Path, s.report())
 	}
+	// It has the names of keys, so the port for metrics does not get it.
+	clients.Handle(doctor.ClientsPath, s.inspect.ClientFindings(allow.Identity))
 	var keys http.Handler // /v2/keys; nil if the v2 API is off
 	if s.cfg.EnableV2 {
 		all, keys = s.v2(clients, allow)

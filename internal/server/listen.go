@@ -23,10 +23,12 @@ func (s *Server) listen() (clients clientListeners, peers []*listener.Listener, 
 	cfg := &s.cfg
 	// A proxy that offers both protocols needs HTTP/2 for gRPC.
 	o := clientOptions(cfg, s.tls.clients, "h2", protocolHTTP1)
+	o.Certified = s.clientCerts.Note
 	if clients.clients, err = listener.Listen(cfg.ListenClientURLs, o); err != nil {
 		return clients, nil, err
 	}
 	o = clientOptions(cfg, s.tls.clients, protocolHTTP1)
+	o.Certified = s.clientCerts.Note
 	if clients.http, err = listener.Listen(cfg.ListenClientHTTPURLs, o); err != nil {
 		return clients, nil, err
 	}

@@ -82,7 +82,7 @@ func (s *Server) open(ctx context.Context, joined *bootstrap.Cluster) error {
 	s.rpc.Register(&inspectpb.Coordination_ServiceDesc, s.inspect)
 	s.rpc.Register(&inspectpb.Past_ServiceDesc, s.inspect)
 	if n := s.cfg.MetricsPrefixes; n > 0 {
-		s.registry.MustRegister(s.inspect.Metrics(n))
+		s.registry.MustRegister(s.inspect.Metrics(n), s.inspect.ProgramMetrics())
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -40,8 +41,11 @@ func (s *Server) newInspect() *inspect.Server {
 		Color:   s.cfg.ClusterColor,
 		CanEdit: s.cfg.Console != console.ReadOnly,
 
-		Latencies: charted,
-		Size:      func() int64 { return s.host.Size().Total },
+		Latencies:    charted,
+		Certificates: &s.clientCerts,
+		Verdict:      s.host.Verdict,
+		Memory:       memory.Limit(s.cfg.Memory()),
+		Size:         func() int64 { return s.host.Size().Total },
 	})
 }
 

@@ -68,6 +68,7 @@ type Server struct {
 	serving     *serving
 	peerServing *peerServing
 	tls         tlsSources
+	clientCerts inspect.ClientCertificates
 	renewals    atomic.Pointer[renewalChecker] // nil without a peer certificate
 	keys        *clustersecret.Keys            // nil if the cluster has no secret
 	files       listener.OpenFiles

@@ -80,7 +80,7 @@ var paths = map[string]string{
 	"/cairn/v1/limits/": "set remove list",
 	"/cairn/v1/inspect/": "cluster tree keys search history watchers leases events access audit " +
 		"changes revision " +
-		"locks services",
+		"locks services overview",
 }
 
 // pages finds the routes and the metrics of members and of both proxies.

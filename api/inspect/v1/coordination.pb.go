@@ -78,7 +78,135 @@ func (x Participant_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Participant_State.Descriptor instead.
 func (Participant_State) EnumDescriptor() ([]byte, []int) {
-	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{3, 0}
+	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{5, 0}
+}
+
+type OverviewRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefix        []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // of their names; all if empty
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OverviewRequest) Reset() {
+	*x = OverviewRequest{}
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OverviewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OverviewRequest) ProtoMessage() {}
+
+func (x *OverviewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OverviewRequest.ProtoReflect.Descriptor instead.
+func (*OverviewRequest) Descriptor() ([]byte, []int) {
+	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *OverviewRequest) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+type OverviewPage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Report        string                 `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`                                    // JSON with the lists services, jobs, queues and problems
+	Unknown       string                 `protobuf:"bytes,2,opt,name=unknown,proto3" json:"unknown,omitempty"`                                  // why there is no report: unhealthy, loading, too-many or unreadable
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`                                       // the report is cut, those without a problem first: give a prefix
+	PartialQueues []string               `protobuf:"bytes,4,rep,name=partial_queues,json=partialQueues,proto3" json:"partial_queues,omitempty"` // the report counts only their oldest tasks
+	Revision      int64                  `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
+	Now           int64                  `protobuf:"varint,6,opt,name=now,proto3" json:"now,omitempty"` // Unix time in milliseconds, by the clock of the member
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OverviewPage) Reset() {
+	*x = OverviewPage{}
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OverviewPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OverviewPage) ProtoMessage() {}
+
+func (x *OverviewPage) ProtoReflect() protoreflect.Message {
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OverviewPage.ProtoReflect.Descriptor instead.
+func (*OverviewPage) Descriptor() ([]byte, []int) {
+	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *OverviewPage) GetReport() string {
+	if x != nil {
+		return x.Report
+	}
+	return ""
+}
+
+func (x *OverviewPage) GetUnknown() string {
+	if x != nil {
+		return x.Unknown
+	}
+	return ""
+}
+
+func (x *OverviewPage) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *OverviewPage) GetPartialQueues() []string {
+	if x != nil {
+		return x.PartialQueues
+	}
+	return nil
+}
+
+func (x *OverviewPage) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *OverviewPage) GetNow() int64 {
+	if x != nil {
+		return x.Now
+	}
+	return 0
 }
 
 type GroupsRequest struct {
@@ -93,7 +221,7 @@ type GroupsRequest struct {
 
 func (x *GroupsRequest) Reset() {
 	*x = GroupsRequest{}
-	mi := &file_api_inspect_v1_coordination_proto_msgTypes[0]
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -105,7 +233,7 @@ func (x *GroupsRequest) String() string {
 func (*GroupsRequest) ProtoMessage() {}
 
 func (x *GroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_coordination_proto_msgTypes[0]
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -118,7 +246,7 @@ func (x *GroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupsRequest.ProtoReflect.Descriptor instead.
 func (*GroupsRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{0}
+	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *GroupsRequest) GetKey() []byte {
@@ -160,7 +288,7 @@ type GroupsPage struct {
 
 func (x *GroupsPage) Reset() {
 	*x = GroupsPage{}
-	mi := &file_api_inspect_v1_coordination_proto_msgTypes[1]
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -172,7 +300,7 @@ func (x *GroupsPage) String() string {
 func (*GroupsPage) ProtoMessage() {}
 
 func (x *GroupsPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_coordination_proto_msgTypes[1]
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -185,7 +313,7 @@ func (x *GroupsPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupsPage.ProtoReflect.Descriptor instead.
 func (*GroupsPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{1}
+	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *GroupsPage) GetGroups() []*Group {
@@ -223,7 +351,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_api_inspect_v1_coordination_proto_msgTypes[2]
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -235,7 +363,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_coordination_proto_msgTypes[2]
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -248,7 +376,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{2}
+	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Group) GetName() []byte {
@@ -307,7 +435,7 @@ type Participant struct {
 
 func (x *Participant) Reset() {
 	*x = Participant{}
-	mi := &file_api_inspect_v1_coordination_proto_msgTypes[3]
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -319,7 +447,7 @@ func (x *Participant) String() string {
 func (*Participant) ProtoMessage() {}
 
 func (x *Participant) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_coordination_proto_msgTypes[3]
+	mi := &file_api_inspect_v1_coordination_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -332,7 +460,7 @@ func (x *Participant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Participant.ProtoReflect.Descriptor instead.
 func (*Participant) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{3}
+	return file_api_inspect_v1_coordination_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Participant) GetKey() []byte {
@@ -423,7 +551,16 @@ var File_api_inspect_v1_coordination_proto protoreflect.FileDescriptor
 
 const file_api_inspect_v1_coordination_proto_rawDesc = "" +
 	"\n" +
-	"!api/inspect/v1/coordination.proto\x12\x10cairn.inspect.v1\"n\n" +
+	"!api/inspect/v1/coordination.proto\x12\x10cairn.inspect.v1\")\n" +
+	"\x0fOverviewRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\fR\x06prefix\"\xa9\x01\n" +
+	"\fOverviewPage\x12\x16\n" +
+	"\x06report\x18\x01 \x01(\tR\x06report\x12\x18\n" +
+	"\aunknown\x18\x02 \x01(\tR\aunknown\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\x12%\n" +
+	"\x0epartial_queues\x18\x04 \x03(\tR\rpartialQueues\x12\x1a\n" +
+	"\brevision\x18\x05 \x01(\x03R\brevision\x12\x10\n" +
+	"\x03now\x18\x06 \x01(\x03R\x03now\"n\n" +
 	"\rGroupsRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +
@@ -464,10 +601,11 @@ const file_api_inspect_v1_coordination_proto_rawDesc = "" +
 	"\n" +
 	"\x06LEADER\x10\x02\x12\v\n" +
 	"\aWAITING\x10\x03\x12\f\n" +
-	"\bINSTANCE\x10\x042\xa1\x01\n" +
+	"\bINSTANCE\x10\x042\xf0\x01\n" +
 	"\fCoordination\x12F\n" +
 	"\x05Locks\x12\x1f.cairn.inspect.v1.GroupsRequest\x1a\x1c.cairn.inspect.v1.GroupsPage\x12I\n" +
-	"\bServices\x12\x1f.cairn.inspect.v1.GroupsRequest\x1a\x1c.cairn.inspect.v1.GroupsPageB4Z2github.com/cairn-kv/cairn/api/inspect/v1;inspectpbb\x06proto3"
+	"\bServices\x12\x1f.cairn.inspect.v1.GroupsRequest\x1a\x1c.cairn.inspect.v1.GroupsPage\x12M\n" +
+	"\bOverview\x12!.cairn.inspect.v1.OverviewRequest\x1a\x1e.cairn.inspect.v1.OverviewPageB4Z2github.com/cairn-kv/cairn/api/inspect/v1;inspectpbb\x06proto3"
 
 var (
 	file_api_inspect_v1_coordination_proto_rawDescOnce sync.Once
@@ -482,27 +620,31 @@ func file_api_inspect_v1_coordination_proto_rawDescGZIP() []byte {
 }
 
 var file_api_inspect_v1_coordination_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_api_inspect_v1_coordination_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_api_inspect_v1_coordination_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_api_inspect_v1_coordination_proto_goTypes = []any{
-	(Participant_State)(0), // 0: cairn.inspect.v1.Participant.State
-	(*GroupsRequest)(nil),  // 1: cairn.inspect.v1.GroupsRequest
-	(*GroupsPage)(nil),     // 2: cairn.inspect.v1.GroupsPage
-	(*Group)(nil),          // 3: cairn.inspect.v1.Group
-	(*Participant)(nil),    // 4: cairn.inspect.v1.Participant
-	nil,                    // 5: cairn.inspect.v1.Participant.MetadataEntry
+	(Participant_State)(0),  // 0: cairn.inspect.v1.Participant.State
+	(*OverviewRequest)(nil), // 1: cairn.inspect.v1.OverviewRequest
+	(*OverviewPage)(nil),    // 2: cairn.inspect.v1.OverviewPage
+	(*GroupsRequest)(nil),   // 3: cairn.inspect.v1.GroupsRequest
+	(*GroupsPage)(nil),      // 4: cairn.inspect.v1.GroupsPage
+	(*Group)(nil),           // 5: cairn.inspect.v1.Group
+	(*Participant)(nil),     // 6: cairn.inspect.v1.Participant
+	nil,                     // 7: cairn.inspect.v1.Participant.MetadataEntry
 }
 var file_api_inspect_v1_coordination_proto_depIdxs = []int32{
-	3, // 0: cairn.inspect.v1.GroupsPage.groups:type_name -> cairn.inspect.v1.Group
-	4, // 1: cairn.inspect.v1.Group.participants:type_name -> cairn.inspect.v1.Participant
-	4, // 2: cairn.inspect.v1.Group.drained:type_name -> cairn.inspect.v1.Participant
+	5, // 0: cairn.inspect.v1.GroupsPage.groups:type_name -> cairn.inspect.v1.Group
+	6, // 1: cairn.inspect.v1.Group.participants:type_name -> cairn.inspect.v1.Participant
+	6, // 2: cairn.inspect.v1.Group.drained:type_name -> cairn.inspect.v1.Participant
 	0, // 3: cairn.inspect.v1.Participant.state:type_name -> cairn.inspect.v1.Participant.State
-	5, // 4: cairn.inspect.v1.Participant.metadata:type_name -> cairn.inspect.v1.Participant.MetadataEntry
-	1, // 5: cairn.inspect.v1.Coordination.Locks:input_type -> cairn.inspect.v1.GroupsRequest
-	1, // 6: cairn.inspect.v1.Coordination.Services:input_type -> cairn.inspect.v1.GroupsRequest
-	2, // 7: cairn.inspect.v1.Coordination.Locks:output_type -> cairn.inspect.v1.GroupsPage
-	2, // 8: cairn.inspect.v1.Coordination.Services:output_type -> cairn.inspect.v1.GroupsPage
-	7, // [7:9] is the sub-list for method output_type
-	5, // [5:7] is the sub-list for method input_type
+	7, // 4: cairn.inspect.v1.Participant.metadata:type_name -> cairn.inspect.v1.Participant.MetadataEntry
+	3, // 5: cairn.inspect.v1.Coordination.Locks:input_type -> cairn.inspect.v1.GroupsRequest
+	3, // 6: cairn.inspect.v1.Coordination.Services:input_type -> cairn.inspect.v1.GroupsRequest
+	1, // 7: cairn.inspect.v1.Coordination.Overview:input_type -> cairn.inspect.v1.OverviewRequest
+	4, // 8: cairn.inspect.v1.Coordination.Locks:output_type -> cairn.inspect.v1.GroupsPage
+	4, // 9: cairn.inspect.v1.Coordination.Services:output_type -> cairn.inspect.v1.GroupsPage
+	2, // 10: cairn.inspect.v1.Coordination.Overview:output_type -> cairn.inspect.v1.OverviewPage
+	8, // [8:11] is the sub-list for method output_type
+	5, // [5:8] is the sub-list for method input_type
 	5, // [5:5] is the sub-list for extension type_name
 	5, // [5:5] is the sub-list for extension extendee
 	0, // [0:5] is the sub-list for field type_name
@@ -519,7 +661,7 @@ func file_api_inspect_v1_coordination_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_inspect_v1_coordination_proto_rawDesc), len(file_api_inspect_v1_coordination_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -26,6 +26,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Coordination_Locks_FullMethodName    = "/cairn.inspect.v1.Coordination/Locks"
 	Coordination_Services_FullMethodName = "/cairn.inspect.v1.Coordination/Services"
+	Coordination_Overview_FullMethodName = "/cairn.inspect.v1.Coordination/Overview"
 )
 
 // CoordinationClient is the client API for Coordination service.
@@ -36,6 +37,8 @@ type CoordinationClient interface {
 	Locks(ctx context.Context, in *GroupsRequest, opts ...grpc.CallOption) (*GroupsPage, error)
 	// Services returns services with their instances, the oldest first.
 	Services(ctx context.Context, in *GroupsRequest, opts ...grpc.CallOption) (*GroupsPage, error)
+	// Overview returns how the services, jobs and queues are, and what is wrong with them.
+	Overview(ctx context.Context, in *OverviewRequest, opts ...grpc.CallOption) (*OverviewPage, error)
 }
 
 type coordinationClient struct {
@@ -66,6 +69,16 @@ func (c *coordinationClient) Services(ctx context.Context, in *GroupsRequest, op
 	return out, nil
 }
 
+func (c *coordinationClient) Overview(ctx context.Context, in *OverviewRequest, opts ...grpc.CallOption) (*OverviewPage, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(OverviewPage)
+	err := c.cc.Invoke(ctx, Coordination_Overview_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // CoordinationServer is the server API for Coordination service.
 // All implementations must embed UnimplementedCoordinationServer
 // for forward compatibility.
@@ -74,6 +87,8 @@ type CoordinationServer interface {
 	Locks(context.Context, *GroupsRequest) (*GroupsPage, error)
 	// Services returns services with their instances, the oldest first.
 	Services(context.Context, *GroupsRequest) (*GroupsPage, error)
+	// Overview returns how the services, jobs and queues are, and what is wrong with them.
+	Overview(context.Context, *OverviewRequest) (*OverviewPage, error)
 	mustEmbedUnimplementedCoordinationServer()
 }
 
@@ -89,6 +104,9 @@ func (UnimplementedCoordinationServer) Locks(context.Context, *GroupsRequest) (*
 }
 func (UnimplementedCoordinationServer) Services(context.Context, *GroupsRequest) (*GroupsPage, error) {
 	return nil, status.Error(codes.Unimplemented, "method Services not implemented")
+}
+func (UnimplementedCoordinationServer) Overview(context.Context, *OverviewRequest) (*OverviewPage, error) {
+	return nil, status.Error(codes.Unimplemented, "method Overview not implemented")
 }
 func (UnimplementedCoordinationServer) mustEmbedUnimplementedCoordinationServer() {}
 func (UnimplementedCoordinationServer) testEmbeddedByValue()                      {}
@@ -147,6 +165,24 @@ func _Coordination_Services_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Coordination_Overview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OverviewRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CoordinationServer).Overview(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Coordination_Overview_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CoordinationServer).Overview(ctx, req.(*OverviewRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Coordination_ServiceDesc is the grpc.ServiceDesc for Coordination service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -161,6 +197,10 @@ var Coordination_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Services",
 			Handler:    _Coordination_Services_Handler,
+		},
+		{
+			MethodName: "Overview",
+			Handler:    _Coordination_Overview_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -15,6 +15,16 @@ const freeMemory = (v: Values) =>
     ? "请压缩历史，或给该成员更多内存（--memory-limit 和容器的内存上限）；压缩之前的修改将无法撤销。设置或缩短 --auto-compaction-retention，成员就会自动压缩。"
     : "请给该成员更多内存（--memory-limit 和容器的内存上限）并重启；或者删除键，再压缩历史。";
 
+const lossOf = (v: Values) =>
+  v.state === "vanished" ? "进程被杀死，或机器故障、失联" : v.cause || "程序崩溃后尚未恢复健康";
+const retire = (v: Values) => `如果它已停用，请删除键 ${v.key}。`;
+const unexamined: Record<string, [why: string, advice: string]> = {
+  unhealthy: ["该成员不健康，或没有 Leader", "请先修复集群。"],
+  loading: ["该成员仍在读取它们的键", "请稍后再看。"],
+  "too-many": ["它们的键超出了成员为此预留的内存", "请给成员 2 GiB 或更多内存（--memory-limit），或按前缀列出。"],
+  unreadable: ["该成员无法读取它们的键", "请检查它的磁盘和日志。"],
+};
+
 export const findings: Record<string, (v: Values) => [what: string, advice: string]> = {
   alarm: (v) => [`告警 ${v.alarm}`, "排除原因后解除告警。"],
   "alarm-corrupt": (v) => [
@@ -81,6 +91,46 @@ export const findings: Record<string, (v: Values) => [what: string, advice: stri
       ? "请为成员和客户端更换 CA：见 docs/guide/tls.md。"
       : "请续期（cairn cluster renew DIR，或使用自己的 CA）并替换文件；成员会自动读取新文件，无需重启。",
   ],
+  "client-certificate-ends": (v) => [
+    `客户端证书${v.expired ? `已于 ${v.date} 过期` : `将于 ${v.date} 到期`}，使用它的机器：${v.hosts}`,
+    "请续期（cairn cluster renew DIR，或使用自己的 CA）并替换那里的文件。该机器用新证书建立连接后，这条提示就会消失。",
+  ],
+  "client-certificates-more": (v) => [`还有 ${v.count} 个客户端证书即将到期`, "请先续期上面的证书，然后再次检查。"],
+  "instances-lost": (v) => [
+    `服务 ${v.name} 丢失了 ${v.count} 个实例，列表中还有 ${v.listed} 个。${v.machine} 上的 ${v.address}：${lossOf(v)}`,
+    `请查看它在 ${v.machine} 上的日志。如果它不会再回来，请删除键 ${v.key}。`,
+  ],
+  "rollout-halted": (v) => [
+    `${v.name} 的发布已暂停：修订版本 ${v.revision} 的配置在 ${v.machine} 上的 ${v.address} 失败：${v.cause}`,
+    "请修正配置，或撤销这次修改。",
+  ],
+  "job-failed": (v) => [
+    v.result === "unknown"
+      ? `定时任务 ${v.name} 没有结果：它于 ${v.started} 启动后，${v.machine} 上的执行者消失了`
+      : `定时任务 ${v.name} 失败：${v.result}。最近一次于 ${v.started} 在 ${v.machine} 上启动`,
+    `下一次运行成功后，这条提示就会消失。${retire(v)}`,
+  ],
+  "job-overdue": (v) => [
+    `定时任务 ${v.name} 已逾期：自 ${v.started} 起没有再启动，而它的周期是 ${v.period}`,
+    `请检查 ${v.machine} 上的调度器。${retire(v)}`,
+  ],
+  "job-hangs": (v) => [
+    `定时任务 ${v.name} 卡住了：自 ${v.started} 起一直在 ${v.machine} 上运行，而它的周期是 ${v.period}`,
+    `其他运行无法启动。请在 ${v.machine} 上停止它。`,
+  ],
+  "tasks-old": (v) => [
+    `队列 ${v.name} 有 ${v.count} 个任务已等待超过一小时`,
+    "请确认它的 worker 在运行且没有卡住，或启动更多 worker。",
+  ],
+  "tasks-set-aside": (v) => [
+    `队列 ${v.name} 搁置了 ${v.count} 个失败的任务`,
+    "请列出该队列以查看原因。排除原因后，重试或删除这些任务。",
+  ],
+  "programs-more": (v) => [`还有 ${v.count} 个同类问题`, "请列出所有服务、定时任务和队列。"],
+  "programs-unknown": (v) => {
+    const [why, advice] = unexamined[v.reason] ?? [v.reason, "请稍后再看。"];
+    return [`未能检查服务、定时任务和队列：${why}`, advice];
+  },
   clock: (v) => [`时钟与本机相差 ${v.difference}`, "请用 NTP 同步时钟。"],
   clocks: (v) => [`${v.one} 与 ${v.other} 的时钟相差 ${v.difference}`, "请用 NTP 同步时钟。"],
   "disk-full": (v) => [`磁盘仅剩 ${v.mebibytes} MiB`, "请清理空间：磁盘将满时，该成员会拒绝写入。"],

@@ -197,7 +197,8 @@ var pages = map[string][]httpMethod{
 	// The sign-in of the web console without a password.
 	CertificatePath: {{http.MethodPost, Endpoint{Certified, Unlimited, audit.Admin}}},
 	// The report of `cairn doctor`.
-	"/cairn/report": {{http.MethodGet, Endpoint{AnyUser, Unlimited, audit.None}}},
+	"/cairn/report":   {{http.MethodGet, Endpoint{AnyUser, Unlimited, audit.None}}},
+	"/cairn/findings": {{http.MethodGet, Endpoint{AnyUser, Unlimited, audit.None}}},
 }
 
 // peerPage is a page of the peer port.

@@ -234,6 +234,20 @@ func (h *HTTP) allowUser(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
+// Identity returns the user of the v3 API who has sent a request, or nobody. It is for a page with
+// the permission AnyUser whose content depends on the user.
+func (h *HTTP) Identity(r *http.Request) auth.Identity {
+	v3 := h.Users.View()
+	if !v3.Enabled {
+		return auth.Identity{}
+	}
+	if name := h.certificate(r); name != "" && r.Header.Get("Authorization") == "" {
+		return Named(v3, name)
+	}
+	c, _ := h.caller(r, h.V2Users(), v3, false) // nobody after an error
+	return c.v3
+}
+
 // callerUnknown answers a request whose sender could not be found out.
 func callerUnknown(w http.ResponseWriter, err error) {
 	status := http.StatusInternalServerError

@@ -17,13 +17,15 @@ import (
 var reportQuestion = question[struct{}, memberReport]{
 	name: "report",
 	answer: func(s *Server, _ context.Context, _ *struct{}) (*memberReport, error) {
-		return &memberReport{s.cfg.Report(), s.past.tell()}, nil
+		return &memberReport{s.cfg.Report(), s.past.tell(), s.cfg.Certificates.list()}, nil
 	},
 }
 
 type memberReport struct {
 	*survey.Report
 	Past history `json:"past"`
+	// ClientCertificates have the names of users, so they are not in the Report, which all may read.
+	ClientCertificates []doctor.ClientCertificate `json:"clientCertificates,omitempty"`
 }
 
 // keepReport is how long callers share a report of the cluster.
@@ -33,8 +35,14 @@ const keepReport = time.Second
 type latest struct {
 	mu     sync.Mutex // held while the report is made: other callers wait for it
 	made   time.Time
-	report *inspectpb.ClusterReport
-	found  []doctor.Finding
+	report *sharedReport
+}
+
+// sharedReport is what all members say, before it is cut down to what a caller may see.
+type sharedReport struct {
+	*inspectpb.ClusterReport
+	found        []doctor.Finding
+	certificates []doctor.ClientCertificate
 }
 
 // Cluster implements inspectpb.InspectServer.
@@ -50,7 +58,8 @@ func (s *Server) Cluster(
 	if q.GetTimelines() {
 		asking.Go(func() { timelines = s.timelines(ctx, q.GetDay()) })
 	}
-	r, found := s.report(ctx)
+	r := s.report(ctx)
+	found := doctor.WithClients(r.found, s.clientFindings(ctx, who, r.certificates))
 	asking.Wait()
 	v := s.member.View()
 	keys := v.KV.Keys()
@@ -84,15 +93,15 @@ func (s *Server) Cluster(
 }
 
 // report returns what all members say. The callers of one second share it.
-func (s *Server) report(ctx context.Context) (*inspectpb.ClusterReport, []doctor.Finding) {
+func (s *Server) report(ctx context.Context) *sharedReport {
 	s.latest.mu.Lock()
 	defer s.latest.mu.Unlock()
 	if time.Since(s.latest.made) < keepReport {
-		return s.latest.report, s.latest.found
+		return s.latest.report
 	}
 	// Other callers use the report as well, so it does not end with this call.
 	replies := reportQuestion.askAll(context.WithoutCancel(ctx), s, &struct{}{})
-	out := &inspectpb.ClusterReport{}
+	out := &sharedReport{ClusterReport: &inspectpb.ClusterReport{}}
 	visits := make([]survey.Visit, len(replies))
 	names := map[string]string{}
 	var leader *survey.Report
@@ -105,6 +114,7 @@ func (s *Server) report(ctx context.Context) (*inspectpb.ClusterReport, []doctor
 			continue
 		}
 		visits[i].Report = r.answer.Report
+		out.certificates = append(out.certificates, r.answer.ClientCertificates...)
 		for _, h := range r.answer.Past.Happenings {
 			events = append(events, told{h, nameOf(r.member)})
 		}
@@ -125,8 +135,9 @@ func (s *Server) report(ctx context.Context) (*inspectpb.ClusterReport, []doctor
 		out.Happenings = append(out.Happenings, &inspectpb.Happening{Time: h.Time.UnixMilli(),
 			Code: h.Code, Where: h.member, What: h.What, Values: h.Values})
 	}
-	s.latest.made, s.latest.report, s.latest.found = time.Now(), out, found
-	return out, found
+	out.found = found
+	s.latest.made, s.latest.report = time.Now(), out
+	return out
 }
 
 func reservesOf(visits []survey.Visit) *inspectpb.Reserves {

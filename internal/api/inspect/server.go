@@ -15,8 +15,10 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/api/programs"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/latency"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -52,6 +54,12 @@ type Config struct {
 	// Latencies and Size, the bytes of the database, are what the timeline records.
 	Latencies latency.Set
 	Size      func() int64
+	// Certificates are those of the clients; nil if none are kept.
+	Certificates *ClientCertificates
+	// Verdict says whether this member can serve; nil if it always can.
+	Verdict func() wire.Verdict
+	// Memory is that of the whole member.
+	Memory memory.Limit
 	// Name and Color of the cluster are for people.
 	Name  string
 	Color string
@@ -75,6 +83,7 @@ type Server struct {
 	past     past
 	timeline timeline
 	charted  latestTimelines
+	programs *programs.Tracker
 	searches chan struct{} // has an element for each running search
 	auditing chan struct{} // has an element while the audit log is read
 }
@@ -82,7 +91,7 @@ type Server struct {
 // New makes a server.
 func New(cfg Config) *Server {
 	return &Server{cfg: cfg, member: cfg.Member, searches: make(chan struct{}, maxSearches),
-		auditing: make(chan struct{}, 1)}
+		auditing: make(chan struct{}, 1), programs: newTracker(&cfg)}
 }
 
 // Run notes what the service tells about the past. It returns when stop is closed.

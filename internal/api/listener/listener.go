@@ -8,6 +8,7 @@ package listener
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -44,6 +45,9 @@ type Options struct {
 	// Authenticate, if it is set, runs on each new connection after the TLS handshake, and returns
 	// the connection to continue with.
 	Authenticate func(net.Conn) (net.Conn, error)
+	// Certified, if it is set, gets the verified certificate of each new connection that has one,
+	// and the client's address. It returns a function for the end of the connection.
+	Certified func(cert *x509.Certificate, from string) (closed func())
 	// Endpoint is the name of the address in log lines: "client" or "peer".
 	Endpoint string
 	// Logger receives the reasons for which connections are rejected or closed.
@@ -226,6 +230,9 @@ func (l *Listener) admit(c *Conn, route func(*Conn) (serve func(), err error)) {
 	// The TCP check of a load balancer connects, and then closes or resets the connection.
 	if err != nil && !errors.Is(err, io.EOF) && !errno.IsConnectionReset(err) {
 		l.logRejected(c, err)
+	}
+	if chains := c.state.VerifiedChains; len(chains) > 0 && l.opts.Certified != nil {
+		c.addr.OnEnd(l.opts.Certified(chains[0][0], c.addr.String()))
 	}
 	var serve func()
 	if err == nil {

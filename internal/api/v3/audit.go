@@ -222,6 +222,8 @@ func (c *service) describe(r *audit.Record, req any) {
 		r.Touch("revoke", "", q.Key, q.RangeEnd)
 	case *inspectpb.TreeRequest:
 		r.Touch("inspect", "", q.Prefix, []byte(wire.Prefix(string(q.Prefix)).Hi))
+	case *inspectpb.OverviewRequest:
+		r.Touch("inspect", "", q.Prefix, []byte(wire.Prefix(string(q.Prefix)).Hi))
 	case interface { // all other requests of the Inspect service that name keys
 		GetKey() []byte
 		GetRangeEnd() []byte

@@ -107,6 +107,7 @@ var services = map[string][]Method{
 	"cairn.inspect.v1.Coordination": {
 		{"Locks", Keys, Reads, LogRead, Listing, ReadOnce, Stays, Voter},
 		{"Services", Keys, Reads, LogRead, Listing, ReadOnce, Stays, Voter},
+		{"Overview", Keys, Reads, LogRead, Listing, ReadOnce, Stays, Voter},
 	},
 	"cairn.inspect.v1.Past": {
 		{"Changes", Keys, Reads, LogRead, Listing, ReadOnce, Stays, Voter},

@@ -204,6 +204,7 @@ func (c *cluster) methods() []method {
 		{inspect + "Inspect/Audit", inspectURL + "audit", refuses, none, true},
 		{inspect + "Coordination/Locks", inspectURL + "locks", guardsV3, none, false},
 		{inspect + "Coordination/Services", inspectURL + "services", guardsV3, none, false},
+		{inspect + "Coordination/Overview", inspectURL + "overview", guardsV3, none, false},
 		{inspect + "Past/Changes", inspectURL + "changes", guardsV3,
 			message(&inspectpb.ChangesRequest{From: 2}), true},
 		{inspect + "Past/Revision", inspectURL + "revision", guardsV3, none, false},
@@ -283,6 +284,7 @@ func (c *cluster) clientPages() []page {
 		{"/debug/vars", get, "", guardsV3, ""},
 		{"/cairn/v1/session/certificate", post, "", refuses, ""},
 		{"/cairn/report", get, "", noData, ""},
+		{"/cairn/findings", get, "", noData, ""},
 	}
 	for route, below := range map[string]string{"/v2/members": "", "/v2/members/": id} {
 		for _, method := range []string{post, put, remove} {

@@ -49,7 +49,7 @@ func methodAttempts() (out []attempt) {
 	}
 	names = append(names, inspectpb.Coordination_Locks_FullMethodName,
 		inspectpb.Coordination_Services_FullMethodName, inspectpb.Past_Changes_FullMethodName,
-		inspectpb.Past_Revision_FullMethodName)
+		inspectpb.Past_Revision_FullMethodName, inspectpb.Coordination_Overview_FullMethodName)
 	names = append(names, "/v3lockpb.Lock/Lock", "/v3lockpb.Lock/Unlock", "/v3electionpb.Election/Campaign",
 		"/v3electionpb.Election/Proclaim",
 		"/v3electionpb.Election/Leader", "/v3electionpb.Election/Observe", "/v3electionpb.Election/Resign", "/cairn.Repair/Heal")

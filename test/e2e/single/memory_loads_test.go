@@ -324,6 +324,8 @@ func (t *loadTable) inspect() {
 		t.rpc("/cairn.inspect.v1.Coordination/"+method, access.InspectPath+strings.ToLower(method)).
 			add("leased keys", &inspectpb.GroupsRequest{}, outcome{may: "searches are running"})
 	}
+	t.rpc(inspectpb.Coordination_Overview_FullMethodName, access.InspectPath+"overview").
+		add("all programs", &inspectpb.OverviewRequest{}, outcome{})
 	t.rpc(inspectpb.Past_Changes_FullMethodName, access.InspectPath+"changes").add("all values",
 		&inspectpb.ChangesRequest{Previous: true}, outcome{})
 	t.rpc(inspectpb.Past_Revision_FullMethodName, access.InspectPath+"revision").add("long key",
@@ -382,7 +384,8 @@ func (t *loadTable) pages() {
 		"GET /v2/members/", "GET /v2/auth/users", "GET /v2/auth/roles", "GET /v2/auth/enable",
 		"GET /v2/machines", "HEAD /v2/machines", "GET /health", "GET /livez", "GET /readyz",
 		"GET /version", "* /metrics", "GET /ui/", "HEAD /ui/", "GET /debug/vars",
-		"GET /cairn/report", "PEER /members", "PEER /version", "PEER /raft/probing"} {
+		"GET /cairn/report", "GET /cairn/findings", "PEER /members", "PEER /version",
+		"PEER /raft/probing"} {
 		add(route, query, none, outcome{})
 	}
 	refused := outcome{must: "^4"}

@@ -24,7 +24,8 @@ func doctorCommand(a *frame.Session) *cobra.Command {
 		Short: "Finds problems of the members and of the network between them",
 		Long: "Asks all members for a report and lists the problems: clocks, slow disks, networks that work\n" +
 			"in one direction only, no leader, quotas, different versions, alarms, and certificates that\n" +
-			"expire soon. The exit code is 1 if a severe problem was found, or a report is missing.",
+			"expire soon. It also lists the problems of services, jobs and queues, which are never severe.\n" +
+			"The exit code is 1 if a severe problem was found, or a report is missing.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := a.Configure(cmd, frame.TextOrJSON)
 			if err != nil {
@@ -40,12 +41,14 @@ func doctorCommand(a *frame.Session) *cobra.Command {
 			found = doctor.NamePrefixes(found, func() []doctor.PrefixUse {
 				return prefixUses(a, cmd, cfg)
 			})
+			ofClients, unsupported := clientFindings(cmd.Context(), a, cfg, visits)
+			found = doctor.WithClients(found, ofClients)
 			for _, f := range found {
 				for i, c := range f.Commands {
 					f.Commands[i] = completeCommand(a, cmd, visits, c)
 				}
 			}
-			if err := a.Print(doctorView(visits, found)); err != nil {
+			if err := a.Print(doctorView(visits, found, unsupported)); err != nil {
 				return err
 			}
 			for _, f := range found {
@@ -85,7 +88,7 @@ func prefixUses(
 	return uses
 }
 
-func doctorView(visits []survey.Visit, found []doctor.Finding) frame.View {
+func doctorView(visits []survey.Visit, found []doctor.Finding, onlyMembers bool) frame.View {
 	return frame.View{
 		Simple: func(t *frame.Text) {
 			for _, v := range visits {
@@ -108,6 +111,9 @@ func doctorView(visits []survey.Visit, found []doctor.Finding) frame.View {
 			tellOutlook(t, visits, true)
 			if reach := doctor.DescribeUndoReach(visits); reach != "" {
 				t.Line("%s", reach)
+			}
+			if onlyMembers {
+				t.Line("These members cannot examine services, jobs, queues and client certificates.")
 			}
 			t.Line("")
 			for _, f := range found {

@@ -27,18 +27,11 @@ func Visit(
 	v := survey.Visit{Endpoint: endpoint}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	base, dial := Route(cfg, endpoint)
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(base, "/")+
-		survey.Path, nil)
+	req, transport, err := pageRequest(ctx, cfg, endpoint, survey.Path)
 	if err != nil {
 		v.Err = err
 		return v
 	}
-	// Credentials for a TLS connection must not be sent without TLS.
-	if req.URL.Scheme == "https" || cfg.TLS == nil {
-		identify(req, cfg)
-	}
-	transport := &http.Transport{TLSClientConfig: tlsfiles.Current(cfg.TLS), DialContext: dial}
 	defer transport.CloseIdleConnections()
 	began := time.Now()
 	resp, err := (&http.Client{Transport: transport}).Do(req)
@@ -55,6 +48,7 @@ func Visit(
 		v.SpareOf = resp.Header.Get(survey.SpareHeader)
 		return v
 	}
+	base, _ := Route(cfg, endpoint)
 	if resp.StatusCode != http.StatusOK && answersProbes(ctx, transport, base) {
 		v.Err = doctor.ErrPeerPort
 		return v
@@ -93,6 +87,23 @@ func Visit(
 		v.ClockLag = began.Add(v.Took / 2).Sub(r.Now)
 	}
 	return v
+}
+
+// pageRequest returns the request for a page of a member, and a transport that reaches it.
+func pageRequest(
+	ctx context.Context, cfg *client.Config, endpoint, path string,
+) (*http.Request, *http.Transport, error) {
+	base, dial := Route(cfg, endpoint)
+	url := strings.TrimSuffix(base, "/") + path
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	// Credentials for a TLS connection must not be sent without TLS.
+	if req.URL.Scheme == "https" || cfg.TLS == nil {
+		identify(req, cfg)
+	}
+	return req, &http.Transport{TLSClientConfig: tlsfiles.Current(cfg.TLS), DialContext: dial}, nil
 }
 
 // identify adds the credentials to a request. While authentication is on, members send reports only
