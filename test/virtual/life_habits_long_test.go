@@ -19,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/lock"
 	"github.com/cairn-kv/cairn/client/queue"
+	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -39,6 +40,7 @@ var habits = []habit{
 	{"services with curl", 2 * time.Minute, registerAtURL},
 	{"heartbeats with curl", 30 * time.Second, putHeartbeatAtURL},
 	{"keys that end in each way", 20 * time.Second, endKeysInTurn},
+	{"queues that a member views", time.Minute, viewQueues},
 	{"users", 5 * time.Minute, addAndDeleteUser},
 	{"monitoring", 5 * time.Minute, monitor},
 	{"backups", 10 * time.Minute, saveBackup},
@@ -241,6 +243,14 @@ func endKeysInTurn(ctx context.Context, l *life, n int) error {
 		return errors.New("a call has failed")
 	}
 	return nil
+}
+
+// viewQueues makes a queue with a new name, deletes the older ones, and asks for the view.
+func viewQueues(ctx context.Context, l *life, n int) error {
+	key := fmt.Sprintf("named/%09d/%s", n, keylayout.TaskID(time.Now()))
+	_, err := l.etcd.Txn(ctx).Then(clientv3.OpDelete("named/", clientv3.WithRange(key)),
+		clientv3.OpPut(key, "task")).Commit()
+	return errors.Join(err, setTaskAside(ctx, l.cairn, n), checkView(ctx, l.cairn))
 }
 
 // monitor does what probes and the web console do.

@@ -51,6 +51,7 @@ func carryOut(t *testing.T, p plan) record {
 	checkCaches := r.keepCaches()
 	checkLastingKey := r.keepReadingLastingKey()
 	checkEndings := r.keepEndingKeys()
+	checkPrograms := r.keepViewingPrograms()
 	time.Sleep(3 * time.Second)
 	for _, f := range p.faults {
 		r.suffer(f)
@@ -62,6 +63,7 @@ func carryOut(t *testing.T, p plan) record {
 	checkLastingKey()
 	r.checkData()
 	checkEndings()
+	checkPrograms()
 	r.checkTimes()
 	r.misreadLastPut()
 	r.moveFollower()
