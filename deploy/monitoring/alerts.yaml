@@ -149,3 +149,91 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has opened {{ $value | humanizePercentage }} of the files that it may open"
           description: "Each connection is a file. When none is left, clients lose connections. Raise the limit (`ulimit -n`, or LimitNOFILE in the unit file), or find the client with too many connections."
+
+  # These need --metrics-prefixes.
+  - name: cairn-programs
+    rules:
+      # All members report the same problems, and this makes one series of each. While no member
+      # knows, as during an election, the last result stays for up to an hour after the last scrape.
+      - record: cairn:program_problem
+        expr: >-
+          max by (job, namespace, cluster, name, problem) (cairn_program_problem{job=~".*etcd.*"})
+          or (cairn:program_problem unless on (job, namespace, cluster) cairn_programs_known == 1)
+          and on (job, namespace, cluster) last_over_time(cairn_programs_known[1h])
+
+      - alert: CairnInstancesLost
+        expr: cairn:program_problem{problem="instances_lost"}
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The service {{ $labels.name }} has lost instances: {{ $value }}"
+          description: "They are unhealthy, have crashed or have vanished. `cairn doctor` names the machine and the cause, and says how to forget one that is gone for good."
+
+      - alert: CairnRolloutHalted
+        expr: cairn:program_problem{problem="rollout_halted"}
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "New settings of {{ $labels.name }} have failed, so its rollout has halted"
+          description: "The other instances keep their old settings. `cairn doctor` names the revision and the cause. Correct the settings, or undo the change."
+
+      - alert: CairnJobFailed
+        expr: cairn:program_problem{problem="job_failed"}
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last run of the job {{ $labels.name }} has failed"
+          description: "`cairn doctor` names the machine and the result. The next run that succeeds ends this alert."
+
+      - alert: CairnJobOverdue
+        expr: cairn:program_problem{problem="job_overdue"}
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The job {{ $labels.name }} has not started for a whole period"
+          description: "Check its scheduler. `cairn doctor` names the machine of the last run, and says how to retire the job."
+
+      - alert: CairnJobHangs
+        expr: cairn:program_problem{problem="job_hangs"}
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The job {{ $labels.name }} runs far longer than it should"
+          description: "No other run can start meanwhile. `cairn doctor` names the machine: stop the run there."
+
+      # The wait gives the workers time for the tasks that have gathered during a pause.
+      - alert: CairnTasksOld
+        expr: cairn:program_problem{problem="tasks_old"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Tasks of the queue {{ $labels.name }} have waited for over an hour: {{ $value }}"
+          description: "Check that its workers run and do not hang, or start more of them. `cairn queue list` shows the tasks and their workers."
+
+      - alert: CairnTasksSetAside
+        expr: cairn:program_problem{problem="tasks_set_aside"}
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The queue {{ $labels.name }} has set failed tasks aside: {{ $value }}"
+          description: "`cairn queue list` shows the cause. Repair it, and run `cairn queue retry`, or delete the tasks."
+
+      # A cluster without a leader has its own alert.
+      - alert: CairnProgramsUnknown
+        expr: >-
+          max by (job, namespace, cluster) (cairn_programs_omitted_series{job=~".*etcd.*", of="problems"}) > 0
+          or max by (job, namespace, cluster) (cairn_programs_known{job=~".*etcd.*"}) == 0
+          and on (job, namespace, cluster) etcd_server_has_leader == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Alerts of services, jobs and queues may be missing"
+          description: "No member can examine them, or they have more problems than the metrics have room for. `cairn doctor` says which."

@@ -7,7 +7,7 @@
 [ -n "${OWN_MOUNTS:-}" ] || OWN_MOUNTS=1 exec unshare --mount "$0" "$@"
 cd "$(dirname "$0")" || exit 1
 . ../packages.sh
-for tool in curl jq jsonnet openssl prometheus strace; do
+for tool in curl jq jsonnet openssl prometheus python3 strace; do
 	command -v $tool >/dev/null || need $tool || {
 		echo "FAIL: the test needs $tool" >&2
 		exit 1
@@ -15,6 +15,7 @@ for tool in curl jq jsonnet openssl prometheus strace; do
 done
 . ../../process/cluster.sh
 . ./causes.sh
+. ./programs.sh
 files=$module/deploy/monitoring
 
 step "the files are valid, and each alert has a cause and a row in the guide"
@@ -24,6 +25,9 @@ same "$(printf '%s\n' "${alerts[@]}" | sort)" "$(sed -n 's/.*- alert: //p' "$fil
 for alert in "${alerts[@]}"; do
 	grep -q "^| $alert " "$module/docs/guide/monitoring.md" || fail "the guide lacks $alert"
 done
+
+step "the rules for programs wait, and hold their alerts, in virtual time"
+promtool test rules waits.yaml >"$dir/lint" 2>&1 || fail "$(cat "$dir/lint")"
 
 # Each member has a disk of its own. m3 has a second one for its log, and a certificate.
 disks=("$dir"/{m1,m2,m3,log})
@@ -36,7 +40,7 @@ certificate "-1 hour" "+1 day"
 for m in m1 m2 m3; do
 	address $m
 	cluster+="${cluster:+,}$m=${peer[$m]}"
-	flags[$m]="--metrics extensive"
+	flags[$m]="--metrics extensive --metrics-prefixes 20"
 done
 flags[m3]+=" --wal-dir $dir/log/wal --peer-cert-file $dir/own.pem --peer-key-file $dir/own-key.pem"
 start m1 m2 m3
