@@ -2220,7 +2220,7 @@ type Version struct {
 	Lease         int64                  `protobuf:"varint,9,opt,name=lease,proto3" json:"lease,omitempty"`
 	Version       int64                  `protobuf:"varint,10,opt,name=version,proto3" json:"version,omitempty"`
 	Ending        Version_Ending         `protobuf:"varint,11,opt,name=ending,proto3,enum=cairn.inspect.v1.Version_Ending" json:"ending,omitempty"`
-	OtherUser     bool                   `protobuf:"varint,12,opt,name=other_user,json=otherUser,proto3" json:"other_user,omitempty"` // has ended the key, and the caller may not see the name
+	OtherUser     bool                   `protobuf:"varint,12,opt,name=other_user,json=otherUser,proto3" json:"other_user,omitempty"` // has made the change, and the caller may not see the name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

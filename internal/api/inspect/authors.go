@@ -124,7 +124,7 @@ func (s *Server) addAuthors(
 		if root || a.User == who.User {
 			v.User, v.Address, v.Reason = a.User, a.From, a.Reason
 		} else {
-			v.OtherUser = v.Deleted && a.User != ""
+			v.OtherUser = a.User != ""
 		}
 	}
 	return nil
