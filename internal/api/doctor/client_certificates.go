@@ -34,6 +34,9 @@ func (c ClientCertificate) endsSoon(now time.Time) bool {
 		// A connection outlasts many such certificates. Only the handshake can show a late renewal.
 		return c.Ends.Sub(c.Shown) < life/5 && now.Sub(c.Ends) < life
 	}
+	if life < 2*certLimit { // a renewal must end the finding also for one that lasts a month
+		return c.Ends.Sub(now) < certLimit/2
+	}
 	return c.Ends.Sub(now) < certLimit
 }
 

@@ -24,6 +24,7 @@ func TestWhichClientCertificatesEndSoon(t *testing.T) {
 		want string // the hosts
 	}{
 		"it lasts":                     {[]ClientCertificate{shown("a", -day, 0, 31*day)}, ""},
+		"a new one for a month":        {[]ClientCertificate{shown("a", -day, 0, 29*day)}, ""},
 		"it ends soon":                 {[]ClientCertificate{old, old}, "a"},
 		"its connection is old":        {[]ClientCertificate{shown("a", -360*day, -99*day, day)}, "a"},
 		"another member has a new one": {[]ClientCertificate{old, renewed}, ""},
