@@ -15,7 +15,7 @@ const (
 	maxListed = 10
 	// maxHosts bounds the machines that one finding names.
 	maxHosts = 5
-	// A certificate whose whole life is shorter than shortLived comes from a program that renews it.
+	// A certificate with a shorter life than shortLived comes from a program that renews it.
 	shortLived = 4 * 24 * time.Hour
 )
 

@@ -28,7 +28,10 @@ type ClientCertificates struct {
 	clients map[certifiedClient]*shownCertificate
 }
 
-type certifiedClient struct{ name, host string }
+type certifiedClient struct {
+	name string
+	host string
+}
 
 type shownCertificate struct {
 	doctor.ClientCertificate

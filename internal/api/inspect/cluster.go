@@ -24,7 +24,7 @@ var reportQuestion = question[struct{}, memberReport]{
 type memberReport struct {
 	*survey.Report
 	Past history `json:"past"`
-	// ClientCertificates have the names of users, so they are not in the Report, which all may read.
+	// ClientCertificates name users, so they are not in the Report, which all may read.
 	ClientCertificates []doctor.ClientCertificate `json:"clientCertificates,omitempty"`
 }
 

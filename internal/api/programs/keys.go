@@ -6,8 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"github.com/cairn-kv/cairn/internal/base/ordered"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
@@ -34,7 +33,7 @@ var errTooMany = errors.New("the keys of the programs exceed their memory")
 // like a failure, so beyond the whole memory there is no view.
 type heldKeys struct {
 	view     *overview.View
-	sizes    btree.Map[string, int64] // by name; in order, to find the deleted keys of a range
+	keys     ordered.Set[heldKey] // in order, to find the deleted keys of a range
 	bytes    int64
 	maxBytes int64
 	inFolder map[string]int    // the number of held keys in each folder of a queue
@@ -42,9 +41,15 @@ type heldKeys struct {
 	changed  bool
 }
 
+type heldKey struct {
+	name string
+	size int64
+}
+
 func newHeldKeys(maxBytes int64) *heldKeys {
+	byName := func(a, b heldKey) bool { return a.name < b.name }
 	return &heldKeys{view: overview.New(), maxBytes: maxBytes, inFolder: map[string]int{},
-		cutAt: map[string]string{}}
+		cutAt: map[string]string{}, keys: ordered.New(ordered.DefaultDegree, byName)}
 }
 
 // takeChanged reports whether the view has changed since the last call.
@@ -56,10 +61,10 @@ func (h *heldKeys) takeChanged() (changed bool) {
 // update takes the changes of a range after a revision.
 func (h *heldKeys) update(kv mvcc.View, r wire.Range, since int64) (err error) {
 	var deleted []string
-	h.sizes.Ascend(r.Lo, func(name string, _ int64) bool {
-		inside := r.Contains(name)
-		if inside && !kv.Has(name) {
-			deleted = append(deleted, name)
+	h.keys.Ascend(heldKey{name: r.Lo}, func(k heldKey) bool {
+		inside := r.Contains(k.name)
+		if inside && !kv.Has(k.name) {
+			deleted = append(deleted, k.name)
 		}
 		return inside
 	})
@@ -100,7 +105,7 @@ func (h *heldKeys) take(kv mvcc.View, e mvcc.Entry) error {
 	}
 	size := sizeOf(k, role)
 	h.view.Put(k)
-	h.sizes.Set(k.Name, size)
+	h.keys.Set(heldKey{k.Name, size})
 	h.bytes, h.changed = h.bytes+size, true
 	if h.bytes > h.maxBytes {
 		return errTooMany
@@ -149,13 +154,12 @@ func (h *heldKeys) admitTask(folder, name string) bool {
 }
 
 func (h *heldKeys) drop(name string) {
-	size, held := h.sizes.Get(name) // Delete would change the tree also for a key that it lacks
+	k, held := h.keys.Delete(heldKey{name: name})
 	if !held {
 		return
 	}
-	h.sizes.Delete(name)
 	h.view.Delete(name)
-	h.bytes, h.changed = h.bytes-size, true
+	h.bytes, h.changed = h.bytes-k.size, true
 	if folder, ok := queueFolderOf(name); ok {
 		h.inFolder[strings.Clone(folder)]-- // the map keeps the key of each assignment
 		if h.inFolder[folder] == 0 {
