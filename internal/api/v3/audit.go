@@ -23,6 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/internal/wire/methods"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
 // audited is a call that the audit log may want a record of.
@@ -98,6 +99,8 @@ func (a *audited) end(resp any, err error) {
 		}
 	case a.told && !refused:
 		return
+	case asksForAnotherID(a.rec.Method, err):
+		return
 	}
 	a.rec.Revision, a.rec.Deleted = revisionOf(resp), a.call.Deleted.Load()
 	if a.rec.Method == pb.KV_Txn_FullMethodName && err == nil {
@@ -155,6 +158,16 @@ func outcome(err error) (codes.Code, string) {
 	}
 	s := status.Convert(err)
 	return s.Code(), s.Message()
+}
+
+// asksForAnotherID reports whether the first attempt of a write was turned away because of its
+// request ID. It had no effect. The client sends it again, and that call has the record.
+func asksForAnotherID(method string, err error) bool {
+	if strings.HasPrefix(method, "/"+requestid.Service+"/") {
+		return false
+	}
+	_, text := outcome(err)
+	return text == requestid.Forgotten || text == requestid.NoRepeats
 }
 
 // refusesCaller reports whether a response rejects the caller, not the request.
