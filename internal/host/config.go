@@ -95,7 +95,7 @@ type Transport interface {
 // Sessions keeps tokens.
 type Sessions interface {
 	Login(user, token string)
-	Logout(user string) // all users if there is no name
+	Logout(user, signOut string) // see machine.Logout
 	Renewers(text string)
 	Skipped() // a snapshot has taken the place of entries
 }

@@ -97,6 +97,7 @@ func (s *Server) web() (*web, error) {
 		clients.Handle(access.UndoPath,
 			webundo.New(s.rpc.Server, s.cfg.Console == console.ReadOnly))
 		clients.Handle(access.CertificatePath, allow.SignIn(s.rpc.Login))
+		clients.Handle(access.SignOutPath, allow.SignOut(s.host.ProposeMessage))
 		all = console.Root(all)
 	}
 	gates := s.life.Gates

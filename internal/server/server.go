@@ -219,6 +219,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.noteStart(ctx)
 	s.watchRenewals(ctx)
 	s.keepRenewers()
+	s.repeatSignOuts()
 	s.rpc.SetReady()
 	s.quit = make(chan struct{})
 	s.closers.push(func() { close(s.quit) })

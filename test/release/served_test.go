@@ -62,7 +62,7 @@ func (s *survey) methods() {
 // paths are the routes that a new record asks for, by their prefix. A server cannot list them.
 var paths = map[string]string{
 	"/": "health livez readyz version metrics ui/ config/local/log cairn/report " +
-		"cairn/v1/session/certificate livez/serializable_read kv/name",
+		"cairn/v1/session/certificate cairn/v1/session/end livez/serializable_read kv/name",
 	"/readyz/": "data_corruption linearizable_read non_learner serializable_read",
 	"/debug/":  "vars requests events pprof/ pprof/cmdline pprof/goroutine pprof/heap pprof/symbol",
 	"/v2/": "keys keys/name members members/leader members/1 machines stats/self stats/leader " +

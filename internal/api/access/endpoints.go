@@ -117,6 +117,8 @@ const (
 	UndoPath = "/ui/undo/"
 	// CertificatePath is where the web console gets a token for the certificate of the browser.
 	CertificatePath = "/cairn/v1/session/certificate"
+	// SignOutPath is where the web console ends its token.
+	SignOutPath = "/cairn/v1/session/end"
 )
 
 var (
@@ -194,8 +196,9 @@ var pages = map[string][]httpMethod{
 	},
 	"/debug/vars": {{http.MethodGet, Endpoint{V3Administrator, Unlimited, audit.None}}},
 	"/debug/":     debugMethods,
-	// The sign-in of the web console without a password.
+	// The sign-in of the web console without a password, and its sign-out.
 	CertificatePath: {{http.MethodPost, Endpoint{Certified, Unlimited, audit.Admin}}},
+	SignOutPath:     {{http.MethodPost, Endpoint{AnyUser, Unlimited, audit.Admin}}},
 	// The report of `cairn doctor`.
 	"/cairn/report":   {{http.MethodGet, Endpoint{AnyUser, Unlimited, audit.None}}},
 	"/cairn/findings": {{http.MethodGet, Endpoint{AnyUser, Unlimited, audit.None}}},

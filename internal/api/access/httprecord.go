@@ -56,6 +56,7 @@ var (
 		V2EnablePath,
 		LogLevelPath,
 		CertificatePath,
+		SignOutPath,
 	}
 	recordedMethods = []string{
 		http.MethodGet,
@@ -89,7 +90,7 @@ func (a *recorder) describe(r *http.Request, methods []httpMethod) {
 		if id, err := strconv.ParseUint(rest, 16, 64); err == nil {
 			rec.Members = []uint64{id}
 		}
-	case CertificatePath:
+	case CertificatePath, SignOutPath:
 		rec.API = "v3"
 	case V2UsersPath:
 		rec.OfUser = rest

@@ -7,6 +7,9 @@ import (
 	"net/http"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -60,5 +63,31 @@ func (h *HTTP) SignIn(login func(ctx context.Context, user string) (string, erro
 			w.Header().Set("Cache-Control", "no-store")
 			_ = json.NewEncoder(w).Encode(map[string]string{"token": token})
 		}
+	})
+}
+
+// Proposer writes a command to the log, and returns its result.
+type Proposer func(context.Context, wire.Kind, proto.Message) (machine.Result, error)
+
+// SignOut returns the page at SignOutPath, for a Mux. It ends the token of the request on all
+// members. Other tokens of the user stay valid.
+func (h *HTTP) SignOut(propose Proposer) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx := r.Context()
+		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		if _, err := h.Users.FromToken(ctx, token); err != nil {
+			refuse(w, http.StatusUnauthorized, "The header Authorization has no valid token")
+			return
+		}
+		entry := machine.SignOut(h.Users.Tokens.SignOutText(token))
+		_, err := propose(ctx, wire.KindAuthenticate, entry)
+		if err == nil { // the result comes a moment before the token is gone
+			err = h.Users.AwaitApplied(ctx, h.view().Applied)
+		}
+		if err != nil {
+			WriteError(w, http.StatusServiceUnavailable, err.Error())
+			return
+		}
+		w.WriteHeader(http.StatusNoContent)
 	})
 }

@@ -19,8 +19,29 @@ type Login struct {
 	Token string
 }
 
-// Logout reports that the tokens of a user have become invalid. An empty User means all users.
-type Logout struct{ User string }
+// Logout reports that tokens have become invalid: those that SignOut names, or else those of User.
+// Without both, it means all tokens.
+type Logout struct {
+	User    string
+	SignOut string // package token reads it
+}
+
+// signOutPrefix begins the text of a sign-out, and has its version.
+const signOutPrefix = "cairn/sign-out/1/"
+
+// SignOut returns the body of a KindAuthenticate command that ends tokens. It is a login without
+// a user, which changes no state: etcd and earlier releases refuse it, and keep the same data.
+func SignOut(text string) *pb.InternalAuthenticateRequest {
+	return &pb.InternalAuthenticateRequest{SimpleToken: signOutPrefix + text}
+}
+
+// signedOut returns the argument of SignOut, or "" if a login is no sign-out.
+func signedOut(q *pb.InternalAuthenticateRequest) string {
+	if text, ok := strings.CutPrefix(q.SimpleToken, signOutPrefix); ok && q.Name == "" {
+		return text
+	}
+	return ""
+}
 
 // Renewers reports which tokens renew leases. wire.ParseRenewers reads the text.
 type Renewers struct{ Text string }
@@ -118,7 +139,7 @@ func request[M any, P interface {
 func (m *Machine) authCommand(c *wire.Command, r *Result, eff *Effects) bool {
 	logout := func(name string) {
 		if r.Err == nil {
-			eff.Sessions = append(eff.Sessions, Logout{name})
+			eff.Sessions = append(eff.Sessions, Logout{User: name})
 		}
 	}
 	switch c.Kind {
@@ -130,9 +151,14 @@ func (m *Machine) authCommand(c *wire.Command, r *Result, eff *Effects) bool {
 		}
 	case wire.KindAuthenticate:
 		q, err := request[pb.InternalAuthenticateRequest](c)
-		if err == nil && announcesRenewers(q) {
+		switch {
+		case err != nil:
+			r.Err = err
+		case announcesRenewers(q):
 			eff.Sessions = append(eff.Sessions, Renewers{q.SimpleToken})
-		} else if r.Err = err; err == nil {
+		case signedOut(q) != "":
+			eff.Sessions = append(eff.Sessions, Logout{SignOut: signedOut(q)})
+		default:
 			r.Token, r.Err = m.login(q)
 		}
 		if r.Err == nil && r.Token != "" {

@@ -87,7 +87,7 @@ func TestEachCommandTakesAccessAway(t *testing.T) {
 
 	require.Empty(t, do(wire.KindAuthenticate, &pb.InternalAuthenticateRequest{Name: "ann"}),
 		"members keep no JWT")
-	loggedOut := Sessions{Logout{"ann"}}
+	loggedOut := Sessions{Logout{User: "ann"}}
 	require.Equal(t, loggedOut, do(wire.KindAuthUserChangePassword,
 		&pb.AuthUserChangePasswordRequest{Name: "ann", Password: "as etcd 3.4 writes it"}))
 	require.NoError(t, bcrypt.CompareHashAndPassword(hash(), []byte("as etcd 3.4 writes it")))
@@ -100,4 +100,25 @@ func TestEachCommandTakesAccessAway(t *testing.T) {
 	sessions, err := s.asRoot(wire.KindAuthUserDelete, &pb.AuthUserDeleteRequest{Name: auth.Root})
 	require.Error(t, err)
 	require.Empty(t, sessions, "a refusal ends no token")
+}
+
+func TestASignOutEndsOneTokenAndChangesNoState(t *testing.T) {
+	s := &script{t: t, eng: mem.New()}
+	s.open()
+	_, err := s.asRoot(wire.KindAuthRoleAdd, &pb.AuthRoleAddRequest{Name: "app"})
+	require.NoError(t, err)
+	before := s.m.View().Auth
+	entry := &pb.InternalAuthenticateRequest{SimpleToken: "cairn/sign-out/1/abcdefghijklmnop.7@1800000000"}
+	require.True(t, proto.Equal(entry, SignOut("abcdefghijklmnop.7@1800000000")))
+	sessions, err := s.asRoot(wire.KindAuthenticate, entry)
+	require.NoError(t, err)
+	require.Equal(t, Sessions{Logout{SignOut: "abcdefghijklmnop.7@1800000000"}}, sessions)
+	require.Same(t, before, s.m.View().Auth)
+
+	for _, text := range []string{"cairn/sign-out/1/", "cairn/sign-out/2/abcdefghijklmnop.7@1800000000"} {
+		sessions, err = s.asRoot(wire.KindAuthenticate,
+			&pb.InternalAuthenticateRequest{SimpleToken: text})
+		require.Error(t, err, text)
+		require.Empty(t, sessions, text)
+	}
 }

@@ -283,6 +283,7 @@ func (c *cluster) clientPages() []page {
 		{"/ui/undo/decode", post, "", noData, undo},
 		{"/debug/vars", get, "", guardsV3, ""},
 		{"/cairn/v1/session/certificate", post, "", refuses, ""},
+		{"/cairn/v1/session/end", post, "", refuses, ""},
 		{"/cairn/report", get, "", noData, ""},
 		{"/cairn/findings", get, "", noData, ""},
 	}

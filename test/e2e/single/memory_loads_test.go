@@ -395,7 +395,8 @@ func (t *loadTable) pages() {
 		add(route, string(t.long[:60_000]), none, refused)
 	}
 	for _, route := range []string{"DELETE /v2/keys", "DELETE /v2/members", "PUT /v2/members",
-		"PUT /v2/auth/enable", "DELETE /v2/auth/enable", "POST " + access.CertificatePath} {
+		"PUT /v2/auth/enable", "DELETE /v2/auth/enable", "POST " + access.CertificatePath,
+		"POST " + access.SignOutPath} {
 		add(route, query, none, refused)
 	}
 	add("GET /livez/", "serializable_read"+query, none, outcome{})

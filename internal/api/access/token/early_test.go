@@ -39,7 +39,7 @@ func TestEarlyTokens(t *testing.T) {
 				"Abcdefghijklmnop.6"} {
 				require.ErrorIs(t, identify(bad), wire.ErrInvalidAuthToken, bad)
 			}
-			s.Logout("ann")
+			s.Logout("ann", "")
 			require.ErrorIs(t, identify(early), wire.ErrInvalidAuthToken)
 		})
 	}

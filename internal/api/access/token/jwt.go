@@ -5,11 +5,16 @@ import (
 	"context"
 	"crypto"
 	"crypto/ecdsa"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -35,6 +40,9 @@ type signed struct {
 	ttl     time.Duration
 	parser  *jwt.Parser
 	keyID   func() string
+
+	signOuts *SignOuts
+
 	// Expired tokens are usual, and must not hide other reasons in the log.
 	expired logging.Repeated
 	refused logging.Repeated
@@ -49,7 +57,9 @@ func newJWT(opts map[string]string, log *slog.Logger) (*signed, error) {
 			log.Warn("unknown JWT options", "option", name)
 		}
 	}
-	s := &signed{method: jwt.GetSigningMethod(opts["sign-method"]), ttl: defaultTTL}
+	s := &signed{method: jwt.GetSigningMethod(opts["sign-method"]), ttl: defaultTTL,
+		signOuts: newSignOuts()}
+	s.Skipped() // a JWT outlives a restart of the member, and its sign-out does not
 	if s.method == nil || s.method == jwt.SigningMethodNone {
 		return fail("sign-method=%q is unknown: use RS, PS, ES or HS with 256, 384 or 512, or EdDSA", opts["sign-method"])
 	}
@@ -163,7 +173,8 @@ func (s *signed) Issue(user string, revision uint64, previous string) (string, e
 	if s.private == nil {
 		return "", errVerifyOnly
 	}
-	claims := jwt.MapClaims{"username": user, "revision": revision,
+	// Without jti, two logins in one second would get the same token, and a sign-out would end both.
+	claims := jwt.MapClaims{"username": user, "revision": revision, "jti": rand.Text(),
 		"exp": time.Now().Add(s.ttl).Unix(), ownClaim: true}
 	if unverifiedClaims(previous)["username"] == user {
 		claims[renewedClaim] = true
@@ -201,8 +212,9 @@ func OfOtherIssuer(token string) bool {
 func (s *signed) Identify(_ context.Context, token string, _ uint64) (auth.Identity, error) {
 	id, err := s.parse(token)
 	switch {
-	case err == nil:
+	case err == nil && !s.signOuts.has(token, digestOf):
 		return id, nil
+	case err == nil: // its user has signed out
 	case errors.Is(err, jwt.ErrTokenExpired):
 		s.expired.Warn("refused a JWT", "error", err.Error())
 	case errors.Is(err, jwt.ErrTokenSignatureInvalid):
@@ -236,12 +248,33 @@ func (s *signed) parse(token string) (auth.Identity, error) {
 	return auth.Identity{User: user, Revision: uint64(min(revision, maxRevision))}, nil
 }
 
+// digestOf names a token in the log, where nobody may find the token itself. It leaves out the
+// signature, because one token can have several valid ones.
+func digestOf(token string) string {
+	signedPart, _, _ := strings.CutLast(token, ".")
+	sum := sha256.Sum256([]byte(signedPart))
+	return hex.EncodeToString(sum[:16])
+}
+
+// SignOutText implements Provider.
+func (s *signed) SignOutText(token string) string {
+	expires := int64(math.MaxInt64)
+	if at, err := unverifiedClaims(token).GetExpirationTime(); err == nil && at != nil {
+		expires = at.Unix()
+	}
+	return signOut{digestOf(token), expires}.String()
+}
+
+// Logout implements Provider. All JWTs of a user end by the revision that they contain.
+func (s *signed) Logout(_, signOut string) { s.signOuts.apply(signOut, time.Now()) }
+
+// Skipped implements Provider.
+func (s *signed) Skipped() { raise(s.signOuts.missed) }
+
 // Login and the methods below it implement Provider. They do nothing, because no member stores
 // these tokens.
 func (s *signed) Login(string, string) {}
-func (s *signed) Logout(string)        {}
 func (s *signed) Renewers(string)      {}
-func (s *signed) Skipped()             {}
 
 // ForClient implements Provider.
 func (s *signed) ForClient(token string) string { return token }

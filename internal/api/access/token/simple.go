@@ -22,6 +22,8 @@ const (
 	// removed.
 	mostTokens = 1 << 20
 	sweepEvery = time.Second
+	// signOutKeep is for a member that is cut off: calls can keep a token alive there.
+	signOutKeep = 24 * time.Hour
 )
 
 // simple is the provider of simple tokens: random letters, and the index of the login in the log.
@@ -34,6 +36,7 @@ type simple struct {
 	peers func() Peers
 
 	renewers *renewers.Table
+	signOuts *SignOuts
 
 	mu     sync.Mutex
 	tokens map[string]*list.Element // of held
@@ -63,6 +66,7 @@ func newSimple(cfg Config) *simple {
 		stop:   make(chan struct{}),
 
 		renewers: renewers.New(),
+		signOuts: newSignOuts(),
 	}
 	if s.peers == nil {
 		s.peers = func() Peers { return Peers{} }
@@ -92,7 +96,14 @@ func RenewersOf(p Provider) *renewers.Table {
 func (s *simple) Renewers(text string) { s.renewers.Announced(text) }
 
 // Skipped implements Provider.
-func (s *simple) Skipped() { s.renewers.Missed() }
+func (s *simple) Skipped() {
+	s.renewers.Missed()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.tokens) > 0 {
+		raise(s.signOuts.missed)
+	}
+}
 
 // Close implements Provider.
 func (s *simple) Close() {
@@ -180,10 +191,27 @@ func (s *simple) remove(e *list.Element) {
 	}
 }
 
+// SignOutText implements Provider. The log has the exact token already, in the entry of its login.
+func (s *simple) SignOutText(token string) string {
+	prefix, index, _ := split(token)
+	if _, isEarly := s.find(join(prefix, index+1), true); isEarly {
+		token = join(prefix, index+1)
+	}
+	return signOut{token, s.now().Add(s.ttl + signOutKeep).Unix()}.String()
+}
+
 // Logout implements Provider.
-func (s *simple) Logout(user string) {
+func (s *simple) Logout(user, signOut string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if signOut != "" {
+		for _, token := range s.signOuts.apply(signOut, s.now()) {
+			if e, ok := s.tokens[token]; ok {
+				s.remove(e)
+			}
+		}
+		return
+	}
 	if user == "" {
 		clear(s.tokens)
 		clear(s.users)

@@ -30,10 +30,12 @@ type Provider interface {
 	// The error is a *NotApplied if this member may not have applied the login yet, or
 	// wire.ErrInvalidAuthToken.
 	Identify(ctx context.Context, token string, revision uint64) (auth.Identity, error)
-	// Login and Logout are called when a login or a logout has been applied. Logout with an empty
-	// name logs all users out.
+	// SignOutText returns the text of the log entry that ends a valid token.
+	SignOutText(token string) string
+	// Login and Logout are called when a login or a logout has been applied. Logout applies the
+	// text of a sign-out, or else ends all tokens of the user. Without both, it ends all tokens.
 	Login(user, token string)
-	Logout(user string)
+	Logout(user, signOut string)
 	// Renewers is called with each announcement of renewers, and Skipped when a snapshot has taken
 	// the place of entries of the log.
 	Renewers(text string)
@@ -109,7 +111,8 @@ func (noTokens) Issue(string, uint64, string) (string, error) {
 }
 func (noTokens) ForClient(token string) string { return token }
 func (noTokens) Login(string, string)          {}
-func (noTokens) Logout(string)                 {}
+func (noTokens) SignOutText(string) string     { return "" }
+func (noTokens) Logout(string, string)         {}
 func (noTokens) Renewers(string)               {}
 func (noTokens) Skipped()                      {}
 func (noTokens) Close()                        {}
