@@ -61,6 +61,11 @@ const limited = (signal?: AbortSignal, within = answerWithin) =>
 /** The token with which each response was asked for. */
 const tokenOf = new WeakMap<Response, string>();
 
+let clockOffset = 0; // milliseconds
+
+/** memberSeconds is the Unix time on the clock of the member, which may differ from that of the browser. */
+export const memberSeconds = () => Math.floor((Date.now() + clockOffset) / 1000);
+
 async function request(path: string, init: RequestInit): Promise<Response> {
   const headers: Record<string, string> = { "Content-Type": "application/json" };
   const sent = token.value;
@@ -73,6 +78,7 @@ async function request(path: string, init: RequestInit): Promise<Response> {
       headers: { ...headers, ...(init.headers as object) },
     });
     tokenOf.set(r, sent);
+    clockOffset = Date.parse(r.headers.get("Date") ?? "") - Date.now() || 0;
     return r;
   } catch (e) {
     return noAnswer(e as Error);
@@ -198,4 +204,13 @@ async function beginSession(login: () => Promise<{ token: string }>): Promise<vo
   const answer = await login();
   setToken(answer.token);
   needsLogin.value = false;
+}
+
+const signOutWithin = 3000; // the tab is empty until then
+
+/** endToken returns whether the members refuse the token from now on. The call outlives its tab. */
+export async function endToken(): Promise<boolean> {
+  const init = { method: "POST", keepalive: true, signal: limited(undefined, signOutWithin) };
+  const r = await request("cairn/v1/session/end", init).catch(() => undefined);
+  return r?.status === 204 || r?.status === 401;
 }

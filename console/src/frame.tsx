@@ -30,6 +30,7 @@ import { Jobs } from "./jobs/job.tsx";
 import { Login } from "./login.tsx";
 import { Access } from "./pages/access.tsx";
 import { Audit } from "./pages/audit.tsx";
+import { viewAt } from "./pages/joining.ts";
 import { Keys } from "./pages/keys.tsx";
 import { Limits } from "./pages/limits.tsx";
 import { Live } from "./pages/live.tsx";
@@ -44,7 +45,7 @@ import { Choice, Menu } from "./parts/small.tsx";
 import { dark, lang, letters, theme } from "./prefs.ts";
 import { address, route } from "./route.ts";
 import { Search, searching } from "./search.tsx";
-import { signOut } from "./session.ts";
+import { askToSignOut } from "./session.ts";
 import { ShortcutHelp, helping, listenToKeys } from "./shortcuts.tsx";
 import { t } from "./texts/texts.ts";
 import { Undo } from "./undo/page.tsx";
@@ -174,7 +175,7 @@ function TopBar() {
           <Menu
             label={r?.user || t.account}
             text={r?.user}
-            actions={[{ name: t.signOut(r?.user ?? ""), run: () => signOut() }]}
+            actions={[{ name: t.signOut(r?.user ?? ""), run: askToSignOut }]}
           />
         )}
         <Menu
@@ -247,7 +248,7 @@ function Warnings() {
             {others
               .filter((url) => /^https?:\/\//.test(url))
               .map((url) => (
-                <a key={url} href={`${url}/ui/${location.hash}`}>
+                <a key={url} href={viewAt(url)}>
                   {url.replace(/^https?:\/\//, "")}
                 </a>
               ))}

@@ -5,6 +5,7 @@ import { useModal } from "./parts/dialog.tsx";
 import { Field, Form, Submit, useForm } from "./parts/form.tsx";
 import { NoQuorumAtSignIn } from "./parts/quorum.tsx";
 import { explain } from "./parts/small.tsx";
+import { lastEnding } from "./session.ts";
 import { t } from "./texts/texts.ts";
 
 function reasonOf(error: Error): string {
@@ -40,6 +41,11 @@ export function Login() {
         <h1>
           <span class={`cluster ${clusterColor.value}`}>{clusterName.value}</span>
         </h1>
+        {lastEnding() && (
+          <p class="warning" role="status">
+            {lastEnding()}
+          </p>
+        )}
         <NoQuorumAtSignIn />
         <Field of={form} name="name" label={t.user} autocomplete="username" required autofocus />
         <Field of={form} name="password" label={t.password} type="password" autocomplete="current-password" required />

@@ -64,9 +64,36 @@ export function forgetAddresses(): void {
   read();
 }
 
+/** A guard returns true to keep the user on the view. It may call resume later, to let the user go. */
+type Guard = (resume: () => void) => boolean;
+
+let guard: Guard | undefined;
+let allowed: string | undefined; // the address that the page itself goes to
+
+/** guardLeaving asks a guard before "back" or a link opens another view. It returns the end of that. */
+export function guardLeaving(by: Guard): () => void {
+  guard = by;
+  return () => {
+    if (guard === by) guard = undefined;
+  };
+}
+
+function onHashChange(e: HashChangeEvent): void {
+  const wanted = location.hash;
+  const resume = () => {
+    allowed = wanted;
+    history.back();
+  };
+  const stays = wanted !== allowed && guard?.(resume);
+  allowed = undefined;
+  // A page cannot refuse the step. It can only return to its address, in a new entry.
+  if (stays) history.pushState({ visit: visit() }, "", e.oldURL);
+  else read();
+}
+
 export function startRouting(): void {
   read();
-  addEventListener("hashchange", read);
+  addEventListener("hashchange", onHashChange);
 }
 
 /** go opens a view. With replace, the browser's "back" does not return to the present one. */
@@ -77,6 +104,7 @@ export function go(page: string, params?: Record<string, Bytes | undefined>, rep
     history.replaceState(null, "", to);
     read();
   } else {
+    allowed = to;
     location.hash = to;
   }
 }

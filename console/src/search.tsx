@@ -92,24 +92,29 @@ export function Search() {
     let hits: Hit[] = [];
     setActive(0);
     setDeep({ prefix, hits, progress: "", done: false });
-    const wanted = toText(typed(text));
-    if (wanted === undefined) return setDeep({ prefix, hits, progress: t.searchNeedsText, done: true });
-    const body = { ...range(prefix), text: wanted, values: true, limit: 100 };
+    // A backslash may begin an escape, or belong to the text, as in C:\\data. So both readings are searched.
+    const unescaped = toText(typed(text));
+    const readings = [...new Set([text, unescaped ?? text])];
+    let endedEarly = false;
     try {
-      await stream<SearchBatch>("search", body, ended.signal, (batch) => {
-        hits = [
-          ...hits,
-          ...(batch.hits ?? []).map((h) => keyHit(fromBase64(h.row.key), h.in_value ? h.excerpt : undefined)),
-        ];
-        const searched = t.searched(count(num(batch.searched)), count(num(batch.count)));
-        setDeep({
-          prefix,
-          hits,
-          progress: batch.next ? `${searched} · ${t.searchEndedEarly}` : searched,
-          done: !!batch.done,
-          complete: batch.done && !batch.next,
+      for (const wanted of readings) {
+        const body = { ...range(prefix), text: wanted, values: true, limit: 100 };
+        await stream<SearchBatch>("search", body, ended.signal, (batch) => {
+          const found = (batch.hits ?? []).map((h) =>
+            keyHit(fromBase64(h.row.key), h.in_value ? h.excerpt : undefined),
+          );
+          hits = [...hits, ...found.filter((h) => !hits.some((old) => old.to === h.to))];
+          endedEarly ||= !!batch.next;
+          const progress = [
+            t.searched(count(num(batch.searched)), count(num(batch.count))),
+            endedEarly && t.searchEndedEarly,
+            unescaped === undefined && t.searchNeedsText,
+          ];
+          const done = !!batch.done && wanted === readings.at(-1);
+          const complete = done && !endedEarly && unescaped !== undefined;
+          setDeep({ prefix, hits, progress: progress.filter(Boolean).join(" · "), done, complete });
         });
-      });
+      }
       setDeep((d) => d && { ...d, done: true });
     } catch (e) {
       if (stop.current !== ended) return; // the text or the prefix has changed

@@ -2,10 +2,13 @@
 // At its end, each tab loads the page again: that drops all data, whichever module keeps it.
 import { effect } from "@preact/signals";
 import { render } from "preact";
-import { inspect, needsLogin, setToken, token } from "./api.ts";
+import { endToken, inspect, needsLogin, setToken, token } from "./api.ts";
 import { report, rights } from "./cluster.ts";
+import { ask, tell } from "./parts/dialog.tsx";
 import { type Rights, narrowed } from "./rights.ts";
 import { forgetAddresses } from "./route.ts";
+import { t } from "./texts/texts.ts";
+import { hasTypedText } from "./unsaved.ts";
 
 const signOutAfter = 60 * 60_000; // without input in any tab
 const renewEvery = 2 * 60_000; // simple tokens end after 5 minutes without a call
@@ -19,36 +22,55 @@ type Message =
 const channel = new BroadcastChannel(`cairn ${location.host}`);
 const tellTabs = (message: Message) => channel.postMessage(message);
 
-// The member does not learn of a sign-out, and a tab that sleeps or shows another site gets no message.
+// The member may not learn of a sign-out, and a tab that sleeps or shows another site gets no message.
 // So the browser counts the sign-outs, and each tab remembers the count at which it has got its token.
 const countName = "cairn-sign-outs";
 const signOuts = (storage: Storage) => storage.getItem(countName) ?? "0";
 
 let leaving = false;
 
-/** forget takes all that the user has seen or typed out of this tab. */
-function forget(): void {
+// The next page tells why the last one has gone. It gets only the names of texts, so it learns nothing of the user.
+type Notice = keyof typeof t.sessionEnds;
+const noticesName = "cairn-session-end";
+const notices = (sessionStorage.getItem(noticesName)?.split(" ") ?? []) as Notice[];
+
+/** lastEnding says how the last session of this tab has ended, or is "". */
+export const lastEnding = () =>
+  notices
+    .map((name) => t.sessionEnds[name])
+    .join(" ")
+    .trim();
+
+/** forget takes all that the user has seen or typed out of this tab. The page loads again after `last`. */
+async function forget(why: Notice | undefined, last?: Promise<Notice | undefined>): Promise<void> {
   if (leaving) return;
   leaving = true;
+  const lost = why && hasTypedText() && "textLost";
   channel.onmessage = null;
   render(null, document.body); // the new page may be slow to come
   forgetAddresses();
+  sessionStorage.setItem(noticesName, [why, lost, last && (await last)].filter(Boolean).join(" "));
   location.reload();
 }
 
-function endSession(): void {
-  forget();
+function endSession(why: Notice | undefined, last?: Promise<Notice | undefined>): void {
+  forget(why, last);
   setToken("");
 }
 
-/** signOut ends the session in all tabs. */
-export function signOut(): void {
+/** signOut ends the session in all tabs, and its token on all members. */
+function signOut(why?: Notice): void {
+  const ended = endToken().then((confirmed) => (confirmed ? undefined : "unconfirmed"));
   localStorage.setItem(countName, String(Number(signOuts(localStorage)) + 1));
-  endSession();
+  endSession(why, ended);
+}
+
+export async function askToSignOut(): Promise<void> {
+  if (!hasTypedText() || (await ask(t.signOut(""), t.signOutDropsDrafts, t.signOut(""), true))) signOut();
 }
 
 function followSignOut(): void {
-  if (token.peek() && signOuts(sessionStorage) !== signOuts(localStorage)) endSession();
+  if (token.peek() && signOuts(sessionStorage) !== signOuts(localStorage)) endSession("otherTab");
 }
 
 /** checkToken counts as a use of the token. If the member refuses it, the session ends. */
@@ -61,7 +83,8 @@ function onRefusal(): void {
   const sawClusterWithoutUsers = report.peek() !== undefined;
   if (leaving || !(signedIn || sawClusterWithoutUsers)) return;
   tellTabs({ kind: "token refused" }); // a hidden tab makes no calls by itself
-  endSession();
+  followSignOut(); // the refusal may come before the news of a sign-out
+  endSession(signedIn ? "refused" : "usersOn");
 }
 
 let used = Date.now();
@@ -89,6 +112,8 @@ async function onMessage(message: Message): Promise<void> {
 export function startSession(): boolean {
   followSignOut();
   if (leaving) return false;
+  sessionStorage.removeItem(noticesName);
+  if (token.peek() && lastEnding()) tell(lastEnding(), undefined, true); // otherwise the sign-in tells it
   for (const event of ["storage", "pageshow"]) addEventListener(event, followSignOut);
   channel.onmessage = ({ data }) => onMessage(data);
   effect(() => {
@@ -102,7 +127,7 @@ export function startSession(): boolean {
   let before: Rights | undefined;
   effect(() => {
     const now = rights.value;
-    if (before && now && narrowed(before, now)) forget();
+    if (before && now && narrowed(before, now)) forget("fewerRights");
     before = now;
   });
 
@@ -110,7 +135,7 @@ export function startSession(): boolean {
   setInterval(() => {
     if (!token.value) return;
     tellTabs({ kind: "used", at: used });
-    if (Date.now() - used > signOutAfter) signOut();
+    if (Date.now() - used > signOutAfter) signOut("idle");
     else checkToken();
   }, renewEvery);
   return true;

@@ -4,9 +4,9 @@ import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { refreshCluster, report } from "../cluster.ts";
 import { count } from "../format.ts";
 import { Dialog, dropNote, tell } from "../parts/dialog.tsx";
-import { useUnsaved } from "../parts/form.tsx";
 import { type Action, explain } from "../parts/small.tsx";
 import { t } from "../texts/texts.ts";
+import { useUnsaved } from "../unsaved.ts";
 import { Tally } from "./tally.ts";
 
 export type Kind = keyof typeof t.jobDone;

@@ -1,6 +1,7 @@
 // Divides a change of many keys into transactions that a member with the default limits accepts.
 import { CallError, call, num } from "../api.ts";
 import type { RangeAnswer } from "../types.ts";
+import { inPlainWords } from "../texts/refusals.ts";
 import type { Tally, Why } from "./tally.ts";
 
 /** Write is the change of one key. It happens only if all its guards hold. */
@@ -109,7 +110,7 @@ export async function writeAll(writes: Write[], tally: Tally, hold = (_: Write, 
       return send(part.slice(part.length / 2));
     }
     tally.leave(e.denied ? "denied" : "refused");
-    if (!e.denied) tally.error ||= e.message;
+    if (!e.denied) tally.error ||= inPlainWords(e);
   };
 
   for (const part of steps(writes)) await send(part);

@@ -8,6 +8,7 @@ import { Command } from "../parts/small.tsx";
 import { change } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport, Member } from "../types.ts";
+import { clientPort } from "./clientport.ts";
 import { joining } from "./joining.ts";
 import { adding, mayChange, nameOf, onceWell, remove } from "./members.ts";
 
@@ -79,14 +80,16 @@ function startCommand(name: string, fresh: Member, members: Member[]): string {
   const own = host.exec(fresh.peer_urls?.[0] ?? "")?.[0] ?? "localhost";
   const listen = /^([\d.]+|\[.*\]|localhost)$/.test(own) ? own : "0.0.0.0"; // a member cannot listen on a name
   const all = members.flatMap((m) => (m.peer_urls ?? []).map((url) => `${m === fresh ? name : nameOf(m)}=${url}`));
+  const scheme = here.value?.client_urls?.[0]?.startsWith("https:") ? "https" : "http";
+  const port = clientPort(fresh, members);
   const options = {
     name,
     "initial-cluster-state": "existing",
     "initial-cluster": all.join(","),
     "initial-advertise-peer-urls": at(own, fresh.peer_urls),
     "listen-peer-urls": at(listen, fresh.peer_urls),
-    "advertise-client-urls": at(own, here.value?.client_urls),
-    "listen-client-urls": at(listen, here.value?.client_urls),
+    "advertise-client-urls": `${scheme}://${own}:${port}`,
+    "listen-client-urls": `${scheme}://${listen}:${port}`,
   };
   const lines = Object.entries(options).map(([option, value]) => `--${option} ${shellQuote(fromText(value))}`);
   return `cairn ${lines.join(" \\\n  ")}`;

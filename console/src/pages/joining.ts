@@ -1,6 +1,6 @@
 // Which member joins, and which one it replaces. The address names them. The browser remembers them until the steps
 // are done, so that the steps are still there after a visit to another page.
-import { type Route, route } from "../route.ts";
+import { address, type Route, route } from "../route.ts";
 import type { Member } from "../types.ts";
 
 type Joining = Partial<Route["params"]>;
@@ -22,4 +22,10 @@ export function rememberJoining(members: Member[]): void {
   } else if (fresh || !route.value.params.id) {
     localStorage.removeItem(storageName);
   }
+}
+
+/** viewAt returns a view on the console of another member. That one has its own storage, so the steps go along. */
+export function viewAt(url: string): string {
+  const { page, params } = route.value;
+  return `${url}/ui/${address(page, page === "overview" ? { ...joining(), ...params } : params)}`;
 }

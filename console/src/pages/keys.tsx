@@ -1,6 +1,6 @@
 // Keys: the tree or the list on the left, the chosen key on the right.
 import { FileText, Folder, FolderOpen } from "lucide-preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { num } from "../api.ts";
 import { type Bytes, show } from "../bytes.ts";
 import { editing, mayWriteBelow, report, settings } from "../cluster.ts";
@@ -8,7 +8,7 @@ import { useFollow } from "../follow.ts";
 import { count, size } from "../format.ts";
 import { Filter } from "../parts/form.tsx";
 import { List, rowHeight } from "../parts/list.tsx";
-import { Choice, Empty, Failure, Menu, Share } from "../parts/small.tsx";
+import { Choice, Empty, Failure, Menu, NoKeys, Share } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { KeyPanel } from "../value/panel.tsx";
@@ -21,6 +21,7 @@ import { Versions } from "./versions.tsx";
 export function Keys() {
   const { p: prefix = "", k: key, view = "tree", sep = "/", v } = route.value.params;
   const [making, setMaking] = useState(false);
+  const [folder, setFolder] = useState<Bytes>(); // highlighted in the tree
   if (v === "2") return <V2Keys path={prefix} />;
   const mayUseV2 = settings.v2 && report.value?.root; // the v2 API takes no token of another user
   return (
@@ -52,14 +53,14 @@ export function Keys() {
           )}
         </header>
         {view === "tree" ? (
-          <KeyTree prefix={prefix} sep={sep} chosen={key} />
+          <KeyTree prefix={prefix} sep={sep} chosen={key} onFolder={setFolder} />
         ) : (
           <KeyRows prefix={prefix} chosen={key} />
         )}
       </section>
       {key !== undefined && <KeyPanel key={key} key_={key} />}
       <SubtreeJob />
-      {making && <NewKey below={prefix} onClose={() => setMaking(false)} />}
+      {making && <NewKey below={folder ?? prefix} onClose={() => setMaking(false)} />}
     </div>
   );
 }
@@ -107,7 +108,14 @@ function up(prefix: Bytes, sep: Bytes): void {
   change({ p: at < 0 ? undefined : prefix.slice(0, at + sep.length), k: undefined, tab: undefined });
 }
 
-function KeyTree({ prefix, sep, chosen }: { prefix: Bytes; sep: Bytes; chosen?: Bytes }) {
+interface KeyTreeProps {
+  prefix: Bytes;
+  sep: Bytes;
+  chosen?: Bytes;
+  onFolder: (name: Bytes | undefined) => void;
+}
+
+function KeyTree({ prefix, sep, chosen, onFolder }: KeyTreeProps) {
   const tree = useMemo(() => new Tree(prefix, sep), [prefix, sep]);
   useEffect(() => {
     if (chosen) tree.reveal(chosen);
@@ -119,6 +127,11 @@ function KeyTree({ prefix, sep, chosen }: { prefix: Bytes; sep: Bytes; chosen?: 
   const [at, setAt] = useState<Bytes | undefined>(chosen);
   useEffect(() => setAt(chosen), [chosen]);
   const active = nodes.findIndex((n) => !n.more && n.name === at);
+  const folder = nodes[active]?.is_key ? undefined : nodes[active];
+  useLayoutEffect(() => {
+    onFolder(folder?.name);
+    return () => onFolder(undefined);
+  }, [folder?.name]);
   const open = (i: number) => {
     const n = nodes[i];
     if (n.more) tree.more(n.name);
@@ -143,7 +156,14 @@ function KeyTree({ prefix, sep, chosen }: { prefix: Bytes; sep: Bytes; chosen?: 
   if (!tree.loaded && tree.error) return <Failure error={tree.error} again={() => tree.refresh()} />;
   return (
     <>
-      <Summary keys={num(tree.total?.keys)} bytes={num(tree.total?.bytes)} prefix={prefix} loaded={tree.loaded} />
+      <Summary
+        keys={num(tree.total?.keys)}
+        bytes={num(tree.total?.bytes)}
+        prefix={prefix}
+        loaded={tree.loaded}
+        folder={folder}
+        onWhole={() => setAt(undefined)}
+      />
       {tree.loaded && nodes.length === 0 ? (
         <Nothing prefix={prefix} />
       ) : (
@@ -235,24 +255,34 @@ function KeyRows({ prefix, chosen }: { prefix: Bytes; chosen?: Bytes }) {
   );
 }
 
-function Summary({ keys, bytes, prefix, loaded }: { keys: number; bytes: number; prefix: Bytes; loaded: boolean }) {
+interface SummaryProps {
+  keys: number;
+  bytes: number;
+  prefix: Bytes;
+  loaded: boolean;
+  /** The actions apply to the highlighted folder, until onWhole ends that choice. */
+  folder?: Node;
+  onWhole?: () => void;
+}
+
+function Summary({ keys, bytes, prefix, loaded, folder, onWhole }: SummaryProps) {
+  const actions = folder ? subtreeActions(folder.name, num(folder.keys)) : subtreeActions(prefix, keys);
   return (
     <p class="summary" style={{ minHeight: `${rowHeight}px` }}>
-      {loaded && <span>{t.keysAndBytes(count(keys), size(bytes))}</span>}
-      {loaded && <Menu label={t.subtree} actions={subtreeActions(prefix, keys)} />}
+      {loaded && <span class="total">{t.keysAndBytes(count(keys), size(bytes))}</span>}
+      {folder && (
+        <button type="button" class="plain chosen-folder" title={t.unchooseFolder} onClick={onWhole}>
+          <span class="key">{show(folder.name)}</span> ✕
+        </button>
+      )}
+      {loaded && <Menu label={t.subtree} actions={actions} />}
     </p>
   );
 }
 
 const Nothing = ({ prefix }: { prefix: Bytes }) => (
   <Empty>
-    {prefix ? (
-      t.noKeyBegins(show(prefix))
-    ) : (
-      <>
-        {t.noKeys} <code>cairn ctl put greeting hello</code>
-      </>
-    )}
+    <NoKeys prefix={prefix} />
     <p>
       <a href={address("undo", { p: prefix })}>{t.undoChanges}</a>
     </p>

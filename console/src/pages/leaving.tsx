@@ -5,6 +5,7 @@ import { Dialog } from "../parts/dialog.tsx";
 import { Command } from "../parts/small.tsx";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport } from "../types.ts";
+import { viewAt } from "./joining.ts";
 import { leaving, nameOf } from "./members.ts";
 
 export function Leaving({ r }: { r: ClusterReport }) {
@@ -24,7 +25,7 @@ export function Leaving({ r }: { r: ClusterReport }) {
           <ul class="plain">
             {others.map(({ name, url }) => (
               <li key={url}>
-                <a href={`${url}/ui/#/overview`}>{t.consoleOf(name)}</a>
+                <a href={viewAt(url)}>{t.consoleOf(name)}</a>
               </li>
             ))}
           </ul>

@@ -1,5 +1,6 @@
 // A limit as the member keeps it, and what a form makes of it.
 import { type Bytes, typed } from "../bytes.ts";
+import { typedCount, typedSize } from "../figures.ts";
 
 export interface Target {
   kind: "user" | "prefix";
@@ -32,7 +33,11 @@ export const prefixOf = (text: string): Bytes => typed(text.replace(/\*$/, ""));
 /** changedRule has the figures that the user has typed, and the others of the old rule. An empty field lifts a limit. */
 export function changedRule(target: Target, old: Rule | undefined, typed: Partial<Record<Figure, string>>): Rule {
   const next: Rule = { kind: target.kind, name: target.name };
-  for (const f of figuresOf(target)) next[f] = Number(typed[f] ?? old?.[f]) || undefined;
+  for (const f of figuresOf(target)) {
+    const text = typed[f];
+    const read = f === "maxBytes" ? typedSize : typedCount;
+    next[f] = text === undefined ? old?.[f] : read(text);
+  }
   for (const [rate, burst] of [
     ["writesPerSecond", "writeBurst"],
     ["readsPerSecond", "readBurst"],

@@ -1,8 +1,9 @@
 // Limits: who may use how much, and how much of it is used.
 import { useEffect, useState } from "preact/hooks";
-import { call } from "../api.ts";
-import { type Bytes, fromBase64, show, toBase64, typed } from "../bytes.ts";
+import { call, inspect, num } from "../api.ts";
+import { type Bytes, asName, fromBase64, range, show, toBase64, typed } from "../bytes.ts";
 import { editing, mayEdit, setEditing } from "../cluster.ts";
+import { parseSize } from "../figures.ts";
 import { count, percentOf, size } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { ask, tell } from "../parts/dialog.tsx";
@@ -11,6 +12,7 @@ import { Scroll } from "../parts/scroll.tsx";
 import { Empty, Load, Menu } from "../parts/small.tsx";
 import { change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
+import type { KeysPage } from "../types.ts";
 import { changedRule, figuresOf, prefixOf, type Rule, ruleOf, type Target } from "./limitrule.ts";
 
 const listRules = (signal?: AbortSignal) => call<{ limits?: Rule[] }>("cairn/v1/limits/list", {}, signal);
@@ -128,6 +130,25 @@ function Used({ now, most, text }: { now?: number; most?: number; text: (n: numb
   );
 }
 
+/** doubtAbout returns why a change of a limit is probably a mistake, or "". */
+async function doubtAbout(rule: Rule, old: Rule | undefined): Promise<string> {
+  const name = fromBase64(rule.name);
+  if (rule.kind === "user") {
+    const { users = [] } = await call<{ users?: string[] }>("v3/auth/user/list");
+    return old || users.includes(asName(name)) ? "" : t.limitOfNobody(show(name));
+  }
+  const now = await inspect<KeysPage>("keys", { ...range(name), limit: 1 });
+  const [keys, bytes] = [num(now.count), num(now.bytes)];
+  const isPast = (f: "maxKeys" | "maxBytes", used: number) => rule[f] !== old?.[f] && used > (rule[f] ?? used);
+  if (isPast("maxKeys", keys)) return t.limitIsPast(t.keyCount(count(keys)));
+  return isPast("maxBytes", bytes) ? t.limitIsPast(size(bytes)) : "";
+}
+
+function bytesHint(text: string): string {
+  const bytes = parseSize(text);
+  return bytes ? t.byteCount(count(bytes)) : t.typeSize;
+}
+
 interface LimitFormProps {
   wanted: Wanted;
   rules: Rule[];
@@ -148,8 +169,11 @@ function LimitForm({ wanted, rules, onClose, onSaved }: LimitFormProps) {
     const target = targetOf(now);
     if (!fixed && now.kind === "prefix" && !target.name) throw new Error(t.prefixOrAllKeys);
     const { limits = [] } = await listRules();
-    const rule = changedRule(target, ruleOf(limits, target), now);
+    const saved = ruleOf(limits, target);
+    const rule = changedRule(target, saved, now);
     if (!figuresOf(target).some((f) => rule[f])) throw new Error(t.noFigure);
+    const doubt = await doubtAbout(rule, saved);
+    if (doubt && !(await ask(t.limitOf(nameOf(target)), doubt, t.saveAnyway, true))) return;
     await call("cairn/v1/limits/set", rule);
     tell(t.done);
     onSaved();
@@ -191,7 +215,14 @@ function LimitForm({ wanted, rules, onClose, onSaved }: LimitFormProps) {
       {isChosen && isPrefix && !target.name && <p class="warning">{t.limitStopsAll}</p>}
       {!fixed && old && <p class="warning">{t.limitExists}</p>}
       {figuresOf(target).map((f) => (
-        <Field key={f} of={shown} name={f} label={t.limitFigures[f]} type="number" min={0} placeholder={t.noLimit} />
+        <Field
+          key={f}
+          of={shown}
+          name={f}
+          label={t.limitFigures[f]}
+          placeholder={t.noLimit}
+          {...(f === "maxBytes" ? { hint: bytesHint(shown.values[f]) } : { inputMode: "numeric" })}
+        />
       ))}
     </FormDialog>
   );

@@ -2,7 +2,7 @@
 import { Crown } from "lucide-preact";
 import { useEffect } from "preact/hooks";
 import { num } from "../api.ts";
-import { here, leader, refreshCluster, report } from "../cluster.ts";
+import { here, leader, refreshCluster, report, trouble } from "../cluster.ts";
 import { count, percentOf, rate, seconds, size, span, utc } from "../format.ts";
 import { Swatch } from "../parts/chart.tsx";
 import { HealthIcon, healthOf } from "../parts/health.tsx";
@@ -38,8 +38,7 @@ function Report({ r }: { r: ClusterReport }) {
   const tls = members.some((m) => m.certificate_ends);
   const hour = useTimelines(noHour);
   const happenings = once(r.happenings ?? []).filter((h) => h.code !== "election"); // "leader" tells of it
-  const full = r.findings?.some((f) => f.code === "alarm-nospace");
-  const stopped = !leader.value ? t.noWrites : full ? t.noSpace : r.findings?.some(stopsWrites) ? t.writesMayFail : "";
+  const stopped = whyNotWorking(r);
   return (
     <>
       <header class="head">
@@ -47,7 +46,7 @@ function Report({ r }: { r: ClusterReport }) {
           <HealthIcon of={stopped ? "bad" : healthOf(found)} />
           {stopped || (findings.length > 0 ? t.worksBut(findings.length) : t.works)}
         </h1>
-        <p class="quiet">
+        <p class="quiet" hidden={!!trouble.value}>
           {leader.value && `${t.leads(nameOf(leader.value))} · `}
           {t.revision} {count(num(r.revision))} · {t.clusterVersion(r.version ?? "")}
           {r.reserves && ` · ${t.tolerates(r.reserves.failure_tolerance ?? 0)}`}
@@ -126,6 +125,13 @@ function Report({ r }: { r: ClusterReport }) {
       )}
     </>
   );
+}
+
+function whyNotWorking(r: ClusterReport): string {
+  if (trouble.value) return t.stateUnknown; // the report is old
+  if (!leader.value) return t.noWrites;
+  if (r.findings?.some((f) => f.code === "alarm-nospace")) return t.noSpace;
+  return r.findings?.some(stopsWrites) ? t.writesMayFail : "";
 }
 
 const stopsWrites = (f: Finding) =>
@@ -227,6 +233,7 @@ function Figure({ name, value, unit }: { name: string; value: string; unit?: str
 }
 
 function MemberRow({ m, r, tls, color }: { m: Member; r: ClusterReport; tls: boolean; color: number }) {
+  const isLost = m.id === r.member && trouble.value?.unreachable;
   return (
     <tr class={m.error ? "gone" : ""}>
       <td>
@@ -237,13 +244,17 @@ function MemberRow({ m, r, tls, color }: { m: Member; r: ClusterReport; tls: boo
         <td colSpan={tls ? 10 : 9} class="quiet">
           {t.notStarted}
         </td>
-      ) : m.error ? (
+      ) : trouble.value && !isLost ? (
+        <td colSpan={tls ? 10 : 9} class="quiet">
+          {t.notKnown}
+        </td>
+      ) : m.error || isLost ? (
         <td colSpan={tls ? 10 : 9}>
           <span class="state bad">
             <HealthIcon of="bad" />
             {t.noAnswer}
           </span>{" "}
-          <span class="quiet">({m.error})</span>
+          {m.error && <span class="quiet">({m.error})</span>}
         </td>
       ) : (
         <MemberFigures m={m} r={r} tls={tls} />

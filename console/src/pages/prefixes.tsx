@@ -1,13 +1,13 @@
 // Prefixes: what fills the store, and what floods it.
 import { hierarchy, treemap, treemapResquarify } from "d3-hierarchy";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { inspect, num } from "../api.ts";
+import { inspect, memberSeconds, num } from "../api.ts";
 import { available } from "../pages.ts";
 import { type Bytes, fromBase64, reveal, show, toBase64 } from "../bytes.ts";
 import { count, growth, percentOf, rate, size, span } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Scroll } from "../parts/scroll.tsx";
-import { Choice, Empty, Load, Share, Tabs, Time } from "../parts/small.tsx";
+import { Choice, Empty, Load, NoKeys, Share, Tabs, Time } from "../parts/small.tsx";
 import { address, change, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { Child, Rate, TreePage } from "../types.ts";
@@ -48,7 +48,14 @@ export function Prefixes() {
     split: true,
     span: String(spans[over] ?? 3600),
   };
-  const found = useLoad((signal) => inspect<TreePage>("tree", body, signal), [prefix, order, over, sep], every);
+  const found = useLoad(
+    async (signal) => {
+      const page = await inspect<TreePage>("tree", body, signal);
+      return { page, now: memberSeconds() };
+    },
+    [prefix, order, over, sep],
+    every,
+  );
   const to = (by: By) => address("prefixes", { ...route.value.params, by: by === "size" ? undefined : by });
   return (
     <>
@@ -73,7 +80,7 @@ export function Prefixes() {
           />
         </label>
       </header>
-      <Load from={found}>{(page) => <Shares page={page} order={order} over={spans[over] ?? 3600} sep={sep} />}</Load>
+      <Load from={found}>{(data) => <Shares {...data} order={order} wanted={spans[over] ?? 3600} sep={sep} />}</Load>
     </>
   );
 }
@@ -99,13 +106,28 @@ function Path({ prefix, sep }: { prefix: Bytes; sep: Bytes }) {
   );
 }
 
-function Shares({ page, order, over, sep }: { page: TreePage; order: By; over: number; sep: Bytes }) {
+interface SharesProps {
+  page: TreePage;
+  now: number; // when the member has answered
+  order: By;
+  wanted: number; // seconds of growth
+  sep: Bytes;
+}
+
+function Shares({ page, now, order, wanted, sep }: SharesProps) {
+  // A member notes the sizes once a minute, and only since its start. The labels name the span that it has used.
+  const over = page.sizes_since ? Math.max(0, now - num(page.sizes_since)) : 0;
   const entries = (page.children ?? []).map(entry);
   if (page.rest && num(page.rest.keys) > 0) entries.push({ ...entry(page.rest), rest: true });
   const total = page.total ? entry(page.total) : undefined;
-  if (entries.length === 0) return <Empty>{t.noKeys}</Empty>;
+  if (entries.length === 0)
+    return (
+      <Empty>
+        <NoKeys prefix={route.value.params.p ?? ""} />
+      </Empty>
+    );
   const since = num(order === "reads" || order === "writes" ? page.rates_since : page.sizes_since);
-  const young = since > 0 && Date.now() / 1000 - since < over;
+  const young = since > 0 && now - since < wanted;
   const top = entries.filter((e) => !e.rest).sort((a, b) => amounts[order](b) - amounts[order](a))[0];
   const whole = entries.reduce((n, e) => n + amounts[order](e), 0);
   const share = top ? Math.round(percentOf(amounts[order](top), whole)) : 0;

@@ -1,5 +1,6 @@
 // Export, import, copy, move and delete of all keys below a prefix. The user sees the list first.
 import { signal } from "@preact/signals";
+import { useLayoutEffect } from "preact/hooks";
 import { inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, show, typed } from "../bytes.ts";
 import { editing, mayWriteBelow } from "../cluster.ts";
@@ -51,7 +52,10 @@ async function exportKeys(prefix: Bytes, keys: number): Promise<void> {
   if (stopped || error) return tell(`${t.notExported} ${error}`, undefined, true);
   const kvs = pages.flat();
   download(exportLines(kvs), "keys.jsonl");
-  tell(t.exported(count(kvs.length)));
+  const leased = kvs.filter((kv) => kv.lease).length;
+  const exported = t.exported(count(kvs.length));
+  if (leased > 0) tell(`${exported} ${t.leasedLeftOut(count(leased))}`, undefined, true);
+  else tell(exported);
 }
 
 function importKeys(): void {
@@ -75,6 +79,7 @@ async function importFile(file: File): Promise<void> {
 
 /** SubtreeJob shows what will happen, and starts it. */
 export function SubtreeJob() {
+  useLayoutEffect(() => () => void (asked.value = undefined), []);
   const job = asked.value;
   return job ? <Question key={`${job.kind} ${job.prefix}`} {...job} /> : null;
 }
@@ -107,7 +112,11 @@ function Question({ kind, prefix }: { kind: Kind; prefix: Bytes }) {
     const to = typed(values.to);
     if (kind !== "delete" && to === prefix) throw new Error(t.otherPrefixNeeded);
     if (kind !== "delete" && !mayWriteBelow(to)) throw new Error(t.mayNotWriteBelow(show(to)));
-    return run(title, { kind, prefix, to, revision: num(first.data?.revision) }, keys);
+    return run(title, { kind, prefix, to, revision: num(first.data?.revision) }, keys).catch(async (e: Error) => {
+      // The next attempt needs a list whose revision still exists.
+      if (e.message.includes(t.refusals.compacted)) await first.refresh();
+      throw e;
+    });
   });
   return (
     <FormDialog of={form} title={title} verb={verb} bad={kind === "delete"} disabled={keys === 0} onClose={close}>

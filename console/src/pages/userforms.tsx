@@ -1,7 +1,7 @@
 // The forms that change users and roles.
 import { useState } from "preact/hooks";
 import { type CallError, callWith } from "../api.ts";
-import { show, typed } from "../bytes.ts";
+import { reveal, show, typed } from "../bytes.ts";
 import { refreshCluster } from "../cluster.ts";
 import { tell } from "../parts/dialog.tsx";
 import { Field, FormDialog, Select, useForm } from "../parts/form.tsx";
@@ -32,6 +32,7 @@ function finish({ onClose, onSaved }: Ends): void {
 
 /** add makes a user or a role. `taken` has the names from before the first attempt. */
 async function add<V extends { name: string }>(path: string, now: V, unanswered: V[], taken: string[]): Promise<void> {
+  if (reveal(now.name.trim()) !== now.name) throw new Error(t.invisibleInName);
   await changeAuth(path, now).catch((e: CallError) => {
     if (!e.message.includes("already exists")) throw e;
     const own = taken.includes(now.name) ? [] : unanswered.filter((v) => v.name === now.name);
@@ -75,7 +76,7 @@ export function ChangePassword({ user, ...ends }: Ends & { user: string }) {
 }
 
 export function GiveRole({ user, roles, ...ends }: Ends & { user: string; roles: string[] }) {
-  const form = useForm("give-role", { role: roles[0] }, async ({ role }) => {
+  const form = useForm("give-role", { role: "" }, async ({ role }) => {
     await changeAuth("user/grant", { user, role });
     finish(ends);
   });
@@ -107,7 +108,7 @@ function coverOf(text: string): string {
 }
 
 export function Allow({ role, has, ...ends }: Ends & { role: string; has: Permission[] }) {
-  const form = useForm("allow", { keys: "", type: "READWRITE" }, async ({ keys, type }) => {
+  const form = useForm("allow", { keys: "", type: "READ" }, async ({ keys, type }) => {
     await changeAuth("role/grant", { name: role, perm: { permType: type, ...rangeOf(keys) } });
     finish(ends);
   });
@@ -128,7 +129,7 @@ export function Allow({ role, has, ...ends }: Ends & { role: string; has: Permis
         of={form}
         name="type"
         label={t.doWhat}
-        options={(["READWRITE", "READ", "WRITE"] as const).map((type) => [type, t.permissions[type]])}
+        options={(["READ", "READWRITE", "WRITE"] as const).map((type) => [type, t.permissions[type]])}
       />
       {old && <p class="warning">{t.replacesPermission(t.permissions[old.permType ?? "READ"])}</p>}
     </FormDialog>

@@ -1,8 +1,8 @@
 // The users and roles of the v3 API.
-import { useState } from "preact/hooks";
-import { call } from "../api.ts";
+import { useEffect, useState } from "preact/hooks";
+import { call, type Int64 } from "../api.ts";
 import { editing, refreshCluster } from "../cluster.ts";
-import { useLoad } from "../load.ts";
+import { type Loaded, useLoad } from "../load.ts";
 import { ask, tell } from "../parts/dialog.tsx";
 import { tellNotChanged } from "../parts/form.tsx";
 import { Scroll } from "../parts/scroll.tsx";
@@ -18,6 +18,22 @@ async function apply(path: string, body: object, refresh: () => void): Promise<v
   refreshCluster();
 }
 
+const shownAtMost = 500;
+const every = 3000; // milliseconds
+
+const authRevision = async (signal: AbortSignal) =>
+  (await call<{ authRevision?: Int64 }>("v3/auth/status", {}, signal)).authRevision;
+
+/** useAuthList loads a list again when users or roles have changed. A list needs a call for each row. */
+function useAuthList<T extends object>(load: (signal: AbortSignal) => Promise<T>): Loaded<T> {
+  const found = useLoad(async (signal) => ({ revision: await authRevision(signal), ...(await load(signal)) }), []);
+  const now = useLoad(authRevision, [], every);
+  useEffect(() => {
+    if (found.data && now.data && now.data !== found.data.revision) found.refresh();
+  }, [now.data, !found.data]);
+  return found;
+}
+
 interface User {
   name: string;
   roles: string[];
@@ -25,15 +41,15 @@ interface User {
 
 export function Users() {
   const [form, setForm] = useState<preact.JSX.Element | undefined>();
-  const found = useLoad(async (signal) => {
+  const found = useAuthList(async (signal) => {
     const { users = [] } = await call<{ users?: string[] }>("v3/auth/user/list", {}, signal);
     const { roles = [] } = await call<{ roles?: string[] }>("v3/auth/role/list", {}, signal);
     const out: User[] = [];
-    for (const name of users.slice(0, 500)) {
+    for (const name of users.slice(0, shownAtMost)) {
       out.push({ name, roles: (await call<{ roles?: string[] }>("v3/auth/user/get", { name }, signal)).roles ?? [] });
     }
     return { users: out, roles, names: users, more: users.length - out.length };
-  }, []);
+  });
   const send = (path: string, body: object) => apply(path, body, found.refresh);
   const ends = { onClose: () => setForm(undefined), onSaved: found.refresh };
   const actions = (u: User, others: string[]): Action[] => [
@@ -128,31 +144,27 @@ export function Users() {
 
 export function Roles() {
   const [form, setForm] = useState<preact.JSX.Element | undefined>();
-  const found = useLoad(async (signal) => {
+  const found = useAuthList(async (signal) => {
     const { roles = [] } = await call<{ roles?: string[] }>("v3/auth/role/list", {}, signal);
     const out: { name: string; perm: Permission[] }[] = [];
-    for (const role of roles.slice(0, 500)) {
+    for (const role of roles.slice(0, shownAtMost)) {
       out.push({
         name: role,
         perm: (await call<{ perm?: Permission[] }>("v3/auth/role/get", { role }, signal)).perm ?? [],
       });
     }
-    return out;
-  }, []);
+    return { roles: out, names: roles, more: roles.length - out.length };
+  });
   const send = (path: string, body: object) => apply(path, body, found.refresh);
   const ends = { onClose: () => setForm(undefined), onSaved: found.refresh };
   return (
     <>
       <Load from={found}>
-        {(roles) => (
+        {({ roles, names, more }) => (
           <>
             {editing.value && (
               <p>
-                <button
-                  type="button"
-                  data-key="n"
-                  onClick={() => setForm(<AddRole roles={roles.map((r) => r.name)} {...ends} />)}
-                >
+                <button type="button" data-key="n" onClick={() => setForm(<AddRole roles={names} {...ends} />)}>
                   {t.addRole}
                 </button>
               </p>
@@ -229,6 +241,7 @@ export function Roles() {
                 </table>
               </Scroll>
             )}
+            {more > 0 && <p class="quiet">{t.others(more)}</p>}
           </>
         )}
       </Load>

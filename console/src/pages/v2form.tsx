@@ -2,8 +2,10 @@
 import { useRef } from "preact/hooks";
 import { type CallError, v2 } from "../api.ts";
 import { asName, fromText, reveal, show, typed } from "../bytes.ts";
+import { typedCount } from "../figures.ts";
 import { ask, tell } from "../parts/dialog.tsx";
 import { Field, FormDialog, useForm } from "../parts/form.tsx";
+import { change } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { ValueField } from "../value/field.tsx";
 import { formatOfChange, formatOfText } from "../value/formats.ts";
@@ -37,6 +39,8 @@ async function write(path: string, present: Node | undefined, value: string, ttl
   await v2(nodeURL(path), { method: "PUT", body, headers: { "Content-Type": "application/x-www-form-urlencoded" } });
 }
 
+const isHidden = (path: string) => path.includes("/_");
+
 interface NodeFormProps {
   node: Node;
   onClose: () => void;
@@ -49,21 +53,31 @@ export function NewNode({ node, onClose, onSaved }: NodeFormProps) {
     const path = asName(typed(now.key)).replace(/^\/?/, "/");
     // A browser would resolve these parts of an address.
     if (/\/(\.\.?(\/|$)|$)/.test(path)) throw new Error(t.noNameOfV2Key);
+    const ttl = typedCount(now.ttl);
     const text = joinLines(now);
     if (!(await maySave(text, formatOfText(text, fromText(path))))) return;
     const present = await nodeAt(path);
     const isOwn = unanswered.some((v) => v.key === now.key && joinLines(v) === present?.value);
     if (present && !isOwn) throw new Error(t.v2KeyExists);
-    await write(path, present, text, Number(now.ttl));
+    await write(path, present, text, ttl);
     tell(t.done);
     onSaved();
     onClose();
+    if (isHidden(path)) change({ p: fromText(path) }); // no list leads to it
   });
   return (
     <FormDialog of={form} title={t.newKey} verb={t.save} onClose={onClose}>
-      <Field of={form} name="key" label={t.key} class="mono" required autofocus />
+      <Field
+        of={form}
+        name="key"
+        label={t.key}
+        class="mono"
+        required
+        autofocus
+        hint={isHidden(`/${form.values.key}`) && t.hiddenV2Key}
+      />
       <ValueField of={form} formatOf={(text) => formatOfText(text, typed(form.values.key))} />
-      <Field of={form} name="ttl" label={t.ttlSeconds} type="number" min={1} placeholder={t.noTTL} />
+      <Field of={form} name="ttl" label={t.ttlSeconds} inputMode="numeric" placeholder={t.noTTL} />
     </FormDialog>
   );
 }
@@ -81,6 +95,7 @@ export function EditNode({ node, onClose, onSaved }: NodeFormProps) {
   const formatOf = useRef(formatOfChange(fromText(path), fromText(node.value ?? ""))).current;
   const first = { ttl: String(node.ttl ?? ""), ...splitLines(node.value ?? "") };
   const form = useForm("edit-v2-key", first, async (now, unanswered) => {
+    const ttl = typedCount(now.ttl);
     const text = joinLines(now);
     if (!(await maySave(text, formatOf(text)))) return;
     const present = await nodeAt(path);
@@ -88,7 +103,7 @@ export function EditNode({ node, onClose, onSaved }: NodeFormProps) {
     const known = [first, ...unanswered].map(joinLines);
     if (!(present && known.includes(present.value ?? "")) && !(await mayReplace(present))) return;
     // Each write sets the time to live anew. Unless the user has changed it, the key ends when it would have.
-    await write(path, present, text, present && now.ttl === first.ttl ? present.ttl : Number(now.ttl));
+    await write(path, present, text, present && now.ttl === first.ttl ? present.ttl : ttl);
     tell(t.done);
     onSaved();
     onClose();
@@ -97,7 +112,7 @@ export function EditNode({ node, onClose, onSaved }: NodeFormProps) {
     <FormDialog of={form} title={t.editKey(reveal(path))} verb={t.save} disabled={!form.changed} onClose={onClose}>
       {node.value?.includes("\ufffd") && <p class="warning">{t.v2LosesBytes}</p>}
       <ValueField of={form} formatOf={formatOf} autofocus />
-      <Field of={form} name="ttl" label={t.ttlSeconds} type="number" min={1} placeholder={t.noTTL} />
+      <Field of={form} name="ttl" label={t.ttlSeconds} inputMode="numeric" placeholder={t.noTTL} />
     </FormDialog>
   );
 }

@@ -4,7 +4,10 @@ import type { ComponentChildren, InputHTMLAttributes } from "preact";
 import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { CallError } from "../api.ts";
 import { type Bytes, show, typed } from "../bytes.ts";
+import { guardLeaving } from "../route.ts";
+import { inPlainWords } from "../texts/refusals.ts";
 import { t } from "../texts/texts.ts";
+import { useTypedText } from "../unsaved.ts";
 import { Dialog, tell } from "./dialog.tsx";
 
 type Texts = Record<string, string>;
@@ -31,7 +34,7 @@ type Send<V> = (values: V, unanswered: V[]) => unknown;
 export function whyNotChanged(error: unknown): string {
   if (!(error instanceof CallError)) return (error as Error).message;
   if (error.unanswered) return t.answerLost(error.fromMember ? error.message : "");
-  return error.denied ? t.denied : error.message;
+  return error.denied ? t.denied : inPlainWords(error);
 }
 
 export const tellNotChanged = (error: unknown) => tell(whyNotChanged(error), undefined, true);
@@ -71,16 +74,6 @@ export function useForm<V extends Texts>(name: string, first: V, send: Send<V>):
     error: now.error,
     submit,
   };
-}
-
-/** useUnsaved lets the browser ask before a reload drops what was typed. */
-export function useUnsaved(unsaved: boolean): void {
-  useLayoutEffect(() => {
-    if (!unsaved) return;
-    const ask = (e: Event) => e.preventDefault();
-    addEventListener("beforeunload", ask);
-    return () => removeEventListener("beforeunload", ask);
-  }, [unsaved]);
 }
 
 interface FormProps<V extends Texts> {
@@ -138,15 +131,31 @@ interface FormDialogProps<V extends Texts> extends SubmitProps<V> {
 export function FormDialog<V extends Texts>(props: FormDialogProps<V>) {
   const { title, verb, onClose, stoppable, children, ...submit } = props;
   const { of } = submit;
-  useUnsaved(of.changed);
+  useTypedText(of.changed);
   // The question stands in the form, so that a further Esc cannot answer it. More typing takes it away.
   const [askedAbout, setAskedAbout] = useState<V>();
   const isAsking = askedAbout === of.values;
   const isHeld = of.busy && !stoppable;
   const leave = () => {
     if (isHeld) return;
+    goOn.current = undefined;
     if (of.changed) setAskedAbout(of.values);
     else onClose();
+  };
+  // "Back" is one more way to close the form. A form that waits for its answer tells it in a note.
+  const goOn = useRef<(() => void) | undefined>(undefined);
+  useLayoutEffect(() =>
+    guardLeaving((resume) => {
+      const stays = of.changed && !of.busy;
+      goOn.current = resume;
+      if (stays) setAskedAbout(of.values);
+      else onClose();
+      return stays;
+    }),
+  );
+  const drop = () => {
+    onClose();
+    goOn.current?.();
   };
   const footer = (
     <>
@@ -156,7 +165,7 @@ export function FormDialog<V extends Texts>(props: FormDialogProps<V>) {
         </p>
       )}
       <footer ref={isAsking ? scrollTo : undefined}>
-        <button type="button" class={isAsking ? "bad" : ""} disabled={isHeld} onClick={isAsking ? onClose : leave}>
+        <button type="button" class={isAsking ? "bad" : ""} disabled={isHeld} onClick={isAsking ? drop : leave}>
           {isAsking ? t.dropTyped : t.cancel}
         </button>
         <Submit {...submit}>{verb}</Submit>
@@ -181,9 +190,10 @@ interface FieldProps<V extends Texts> {
 interface InputProps
   extends Pick<
     InputHTMLAttributes<HTMLInputElement>,
-    "class" | "required" | "autofocus" | "autocomplete" | "placeholder" | "pattern" | "min" | "max" | "step"
+    "class" | "required" | "autofocus" | "autocomplete" | "placeholder" | "pattern" | "inputMode"
   > {
-  type?: "text" | "password" | "number" | "url" | "search";
+  /** There is no "number": a browser drops the letters of 50MB from such a field. See figures.ts. */
+  type?: "text" | "password" | "url" | "search";
 }
 
 export function Field<V extends Texts>(p: FieldProps<V> & InputProps & { hint?: ComponentChildren }) {
@@ -214,6 +224,7 @@ export function Field<V extends Texts>(p: FieldProps<V> & InputProps & { hint?: 
   );
 }
 
+/** Select demands a choice while its value is none of the options. */
 export function Select<V extends Texts>(p: FieldProps<V> & { options: [value: string, name: string][] }) {
   const { of, name, label, options } = p;
   return (
@@ -222,9 +233,11 @@ export function Select<V extends Texts>(p: FieldProps<V> & { options: [value: st
       <select
         name={name}
         value={of.values[name]}
+        required
         disabled={of.busy}
         onInput={(e) => of.set({ [name]: e.currentTarget.value } as Partial<V>)}
       >
+        {!options.some(([value]) => value === of.values[name]) && <option value="">{t.chooseOne}</option>}
         {options.map(([value, text]) => (
           <option key={value} value={value}>
             {text}

@@ -7,6 +7,7 @@ import { leaderless, trouble } from "../cluster.ts";
 import { clock, percentOf, utc } from "../format.ts";
 import type { Loaded } from "../load.ts";
 import { address } from "../route.ts";
+import { inPlainWords } from "../texts/refusals.ts";
 import { t } from "../texts/texts.ts";
 import { tell, tellError } from "./dialog.tsx";
 
@@ -64,7 +65,7 @@ export const Time = ({ ms }: { ms: number }) =>
 /** explain returns the message of an error, with the next step where the member's words lack it. */
 export function explain(e: unknown): string {
   const summary = e instanceof CallError ? summaryOf(e) : t.failed;
-  return summary === t.failed ? (e as Error).message : summary;
+  return summary === t.failed ? inPlainWords(e as Error) : summary;
 }
 
 /** The member itself answers the polls, so it is the quorum that the call has waited for. */
@@ -83,7 +84,7 @@ export function Failure({ error, again }: { error: CallError; again?: () => void
   return (
     <div class="failure" role="alert">
       <p>{summary}</p>
-      {summary !== t.needsQuorum && summary !== t.unreachable && <p class="quiet mono">{error.message}</p>}
+      {summary !== t.needsQuorum && summary !== t.unreachable && <p class="quiet mono">{inPlainWords(error)}</p>}
       {again && !error.denied && (
         <button type="button" onClick={again}>
           {t.tryAgain}
@@ -94,6 +95,15 @@ export function Failure({ error, again }: { error: CallError; again?: () => void
 }
 
 export const Empty = ({ children }: { children: ComponentChildren }) => <div class="empty">{children}</div>;
+
+export const NoKeys = ({ prefix }: { prefix: Bytes }) =>
+  prefix ? (
+    t.noKeyBegins(show(prefix))
+  ) : (
+    <>
+      {t.noKeys} <code>cairn ctl put greeting hello</code>
+    </>
+  );
 
 interface LoadProps<T> {
   from: Omit<Loaded<T>, "refresh"> & { refresh: () => void };

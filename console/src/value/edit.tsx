@@ -1,14 +1,15 @@
 // Changes a value: the difference first, then a save that happens only if nobody was faster.
 import { signal } from "@preact/signals";
-import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { CallError } from "../api.ts";
 import { type Bytes, fromText, show, toText } from "../bytes.ts";
 import { count } from "../format.ts";
 import { type Key, putKey } from "../kv.ts";
 import { Dialog, tell } from "../parts/dialog.tsx";
-import { Form, Submit, scrollTo, useForm, useUnsaved } from "../parts/form.tsx";
+import { Form, Submit, scrollTo, useForm } from "../parts/form.tsx";
 import { t } from "../texts/texts.ts";
 import { undoAction } from "../undo/key.tsx";
+import { useTypedText } from "../unsaved.ts";
 import { ValueField } from "./field.tsx";
 import { type Format, formatOfChange } from "./formats.ts";
 import { joinLines, type Lines, splitLines } from "./lineends.ts";
@@ -34,7 +35,7 @@ function keepDraft(key: Bytes, draft: Draft | undefined): void {
 
 /** DraftGuard lets the browser ask before a reload drops a draft, on whichever page. */
 export function DraftGuard() {
-  useUnsaved(drafts.value.size > 0);
+  useTypedText(drafts.value.size > 0);
   return null;
 }
 
@@ -83,18 +84,6 @@ export function Edit({ of, chosen, onClose, onSaved }: EditProps) {
     const isAsSeen = seen.modified > 0 && text === before.text && ends === before.ends;
     keepDraft(of.key, isAsSeen ? undefined : { seen, lines: form.values, own });
   }, [form.values, seen]);
-
-  const submit = useRef(form.submit);
-  submit.current = form.submit;
-  useEffect(() => {
-    const key = (e: KeyboardEvent) => {
-      if (!(e.ctrlKey || e.metaKey) || e.key.toLowerCase() !== "s") return;
-      e.preventDefault();
-      submit.current();
-    };
-    addEventListener("keydown", key);
-    return () => removeEventListener("keydown", key);
-  }, []);
 
   const drop = () => {
     keepDraft(of.key, undefined);

@@ -50,6 +50,17 @@ export function ValueField<V extends Lines>(props: ValueFieldProps<V>) {
     return () => clearTimeout(timer);
   }, [of.values]);
 
+  const box = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    const save = (e: KeyboardEvent) => {
+      if (!(e.ctrlKey || e.metaKey) || e.key.toLowerCase() !== "s") return;
+      e.preventDefault();
+      box.current?.closest("form")?.querySelector<HTMLElement>("[type=submit]")?.click();
+    };
+    addEventListener("keydown", save);
+    return () => removeEventListener("keydown", save);
+  }, []);
+
   const isIndented = settled.stored.trim().includes("\n");
   const layOut = () => {
     const { text } = of.values;
@@ -57,7 +68,7 @@ export function ValueField<V extends Lines>(props: ValueFieldProps<V>) {
       editor.current?.replace((isIndented ? compact(text) : tidy(text)) + text.slice(text.trimEnd().length));
   };
   return (
-    <div class={before === undefined ? "field value-field single" : "field value-field"}>
+    <div ref={box} class={before === undefined ? "field value-field single" : "field value-field"}>
       {before === undefined && <span class="quiet">{t.value}</span>}
       {element}
       <div class="bar">

@@ -1,6 +1,8 @@
 package bytesize
 
 import (
+	"encoding/json"
+	"os"
 	"testing"
 
 	"github.com/spf13/pflag"
@@ -27,5 +29,25 @@ func TestAFlagTakesEachValueOfAnIntFlag(t *testing.T) {
 		require.NoError(t, flags.Set("n", text))
 		require.NoError(t, NewFlag(&got).Set(text))
 		require.Equal(t, *want, got, text)
+	}
+}
+
+// The web console reads sizes by the same rules: console/test/figures.test.mjs uses this file, too.
+func TestTheSizesOfTheConsole(t *testing.T) {
+	file, err := os.ReadFile("testdata/sizes.json")
+	require.NoError(t, err)
+	var sizes struct {
+		Valid   map[string]int64
+		Invalid []string
+	}
+	require.NoError(t, json.Unmarshal(file, &sizes))
+	require.NotEmpty(t, sizes.Valid)
+	var n int64
+	for text, want := range sizes.Valid {
+		require.NoError(t, NewFlag(&n).Set(text), text)
+		require.Equal(t, want, n, text)
+	}
+	for _, text := range sizes.Invalid {
+		require.Error(t, NewFlag(&n).Set(text), text)
 	}
 }

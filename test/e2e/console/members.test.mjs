@@ -16,7 +16,8 @@ after(() => {
 /** start runs the command that the page shows, with the options of this cluster and a free port for clients. */
 async function start(page, name, client) {
   const command = await page.locator(".joining code").textContent();
-  const shown = command.replaceAll(members[0], client).split(/[\s\\]+/).slice(1);
+  assert.ok(!command.includes(members[0]), "the port of the serving member is taken");
+  const shown = command.replace(/(?<=-client-urls )\S+/g, client).split(/[\s\\]+/).slice(1);
   // A new member asks any of the others for the list of members. A read brings each one up to date.
   for (const member of members) await call("v3/kv/range", { key: base64("any") }, member);
   const [binary, ...options] = process.env.SERVER.split(" ");
@@ -107,6 +108,10 @@ test("a member is replaced, even if the user leaves the page in between", async 
   for (const name of ["Keys", "Overview"]) await page.getByRole("link", { name, exact: true }).click();
   await page.reload();
   await editing(page);
+  await choose(page, "m1", "Remove from the cluster");
+  const elsewhere = await page.getByRole("link", { name: "Open the console of m2" }).getAttribute("href");
+  assert.match(elsewhere, /#\/overview\?id=\w+&name=m5&old=\w+$/, "the steps go along to another member");
+  await page.keyboard.press("Escape");
   await start(page, "m5", client5);
   await leave.press("Enter");
   await confirm(page, "Remove m4");

@@ -1,7 +1,7 @@
 // The end of a session: the next user of the browser finds nothing of the previous one.
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
-import { base64, browser, call, editing, noErrors, open, put, until } from "./browser.mjs";
+import { base64, browser, call, confirm, editing, members, noErrors, open, picture, put, send, until } from "./browser.mjs";
 
 const auth = (path, body) => call(`v3/auth/${path}`, body);
 
@@ -36,9 +36,10 @@ async function signIn(page, name) {
   await account(page, name).waitFor();
 }
 
-async function signOut(page, name) {
+async function signOut(page, name, hasDraft = true) {
   await account(page, name).click();
   await page.getByRole("button", { name: `Sign out ${name}` }).click();
+  if (hasDraft) await confirm(page, "Sign out");
 }
 
 const visit = (page, hash) => page.evaluate((hash) => (location.hash = `#/${hash}`), hash);
@@ -89,7 +90,7 @@ const pages = ["overview", "keys", "keys?view=list", "keys?v=2", "undo", "prefix
 
 const endings = {
   "a sign-out": ({ page, name }) => signOut(page, name),
-  "a sign-out in another tab": ({ other, name }) => signOut(other, name),
+  "a sign-out in another tab": ({ other, name }) => signOut(other, name, false),
   "a new password": ({ name }) => auth("user/changepw", { name, password: "other" }),
   "the deletion of the user": ({ name }) => auth("user/delete", { name }),
 };
@@ -101,6 +102,10 @@ for (const [ending, end] of Object.entries(endings)) {
     await end(first);
     await isSignedOut(page);
     await isSignedOut(other);
+    const toldOfDraft = (tab) => tab.getByText("Text that was typed and not saved is gone.").count();
+    assert.equal(await toldOfDraft(page), ending === "a sign-out" ? 0 : 1, "the user has agreed, or is told");
+    assert.equal(await toldOfDraft(other), 0);
+    await picture(page, "session-ended");
 
     await signIn(page, "next");
     await page.getByRole("button", { name: "Editing: off" }).waitFor();
@@ -116,6 +121,25 @@ for (const [ending, end] of Object.entries(endings)) {
     }
   });
 }
+
+test("a sign-out ends the token on all members", async () => {
+  const page = await open("keys", { signedIn: false });
+  await signIn(page, "next");
+  const headers = { Authorization: await page.evaluate(() => sessionStorage.getItem("cairn-token")) };
+  const read = async (m) => (await send(`${m}/v3/kv/range`, { key: base64("public/color") }, { headers })).resume().statusCode;
+  assert.equal(await read(members[1]), 200);
+  await signOut(page, "next", false);
+  await isSignedOut(page);
+  assert.equal(await read(members[0]), 401);
+  for (const m of members) await until(async () => (await read(m)) === 401, "the member refuses the token");
+  assert.equal(await page.getByRole("dialog").locator(".warning").count(), 0);
+
+  await signIn(page, "next");
+  await page.route("**/session/end", (route) => route.abort());
+  await signOut(page, "next", false);
+  await isSignedOut(page);
+  await page.getByText("The member has not confirmed the sign-out.").waitFor();
+});
 
 test("a user who may read the key is not offered the draft", async () => {
   const { page, name } = await atWork("hidden");

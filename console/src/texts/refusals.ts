@@ -1,0 +1,15 @@
+// The refusals of a member whose own words give a user of the console no cause or no next step.
+import { t } from "./texts.ts";
+
+const known = [
+  ["invalid auth management", "rootStays"],
+  ["revision has been compacted", "compacted"],
+  ["user name not found", "noUser"],
+  ["role name not found", "noRole"],
+  ["too large lease TTL", "longTTL"],
+] as const;
+
+export function inPlainWords(error: Error): string {
+  const name = known.find(([words]) => error.message.includes(words))?.[1];
+  return name ? t.refusals[name] : error.message;
+}
