@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/cairn-kv/cairn/internal/api/access/token"
+	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -12,24 +13,22 @@ import (
 var errLearnerWaits = errors.New("a learner writes no sign-outs")
 
 // repeatSignOuts keeps a token ended at a member that has restarted, or has got a snapshot.
-func (s *Server) repeatSignOuts() {
-	signOuts := token.SignOutsOf(s.tokens)
+// It returns when ctx ends.
+func repeatSignOuts(ctx context.Context, tokens token.Provider, h *host.Host) {
+	signOuts := token.SignOutsOf(tokens)
 	if signOuts == nil {
 		return
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	announce := func(text string) error {
-		v := s.host.View()
+	signOuts.Run(ctx, func(text string) error {
+		v := h.View()
 		if !v.Auth.Enabled {
 			return nil
 		}
 		// It may be a trial beside etcd, which warns of each such entry.
-		if me, _ := v.Cluster.Member(s.host.MemberID()); me.IsLearner {
+		if me, _ := v.Cluster.Member(h.MemberID()); me.IsLearner {
 			return errLearnerWaits
 		}
-		_, err := s.host.ProposeMessage(ctx, wire.KindAuthenticate, machine.SignOut(text))
+		_, err := h.ProposeMessage(ctx, wire.KindAuthenticate, machine.SignOut(text))
 		return err
-	}
-	s.background.Go(func() { signOuts.Run(ctx, announce) })
-	s.closers.push(cancel)
+	})
 }

@@ -47,7 +47,8 @@ func tellSignOut(t *testing.T, jwt bool, scenario func(s oldStreams, ended, othe
 }
 
 func (p plainLogin) signOutAt(m *virtual.Member) {
-	require.Equal(p.s.t, http.StatusNoContent, p.status(http.MethodPost, m.URL()+access.SignOutPath))
+	status := p.status(http.MethodPost, m.URL()+access.SignOutPath)
+	require.Equal(p.s.t, http.StatusNoContent, status)
 }
 
 func TestAMemberThatHasMissedASignOutLearnsOfIt(t *testing.T) {

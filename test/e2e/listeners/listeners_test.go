@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/cairn-kv/cairn/internal/api/access"
 )
 
 // caller has no permission.
@@ -60,7 +62,8 @@ func (c *cluster) judge(t *testing.T, what string, of rule, r response, markers 
 func (c *cluster) visit(t *testing.T, addr string, who caller, pages []page, markers []string) {
 	for _, p := range pages {
 		header := who.header.Clone()
-		if who.token != "" && !strings.HasPrefix(p.route, "/v2/") {
+		// Each user may sign out, and the other pages would then get a token that has ended.
+		if who.token != "" && !strings.HasPrefix(p.route, "/v2/") && p.route != access.SignOutPath {
 			header.Set("Authorization", who.token)
 		}
 		what := fmt.Sprintf("%s %s%s for %s", p.method, p.route, p.below, who.name)

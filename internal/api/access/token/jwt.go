@@ -173,7 +173,7 @@ func (s *signed) Issue(user string, revision uint64, previous string) (string, e
 	if s.private == nil {
 		return "", errVerifyOnly
 	}
-	// Without jti, two logins in one second would get the same token, and a sign-out would end both.
+	// Without jti, two logins in one second would get one token, and a sign-out would end both.
 	claims := jwt.MapClaims{"username": user, "revision": revision, "jti": rand.Text(),
 		"exp": time.Now().Add(s.ttl).Unix(), ownClaim: true}
 	if unverifiedClaims(previous)["username"] == user {

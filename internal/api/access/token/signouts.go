@@ -11,8 +11,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
-// The text of a sign-out in the log is a list of NAME@EXPIRY, with spaces between them, or askAgain.
-// docs/format/datadir.md describes it.
+// The text of a sign-out in the log is a list of NAME@EXPIRY, with spaces between them, or
+// askAgain. docs/format/datadir.md describes it.
 const (
 	askAgain = "?"
 	// maxSignOuts bounds the sign-outs that a member remembers. A further one replaces the oldest.
