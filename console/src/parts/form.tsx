@@ -142,15 +142,14 @@ export function FormDialog<V extends Texts>(props: FormDialogProps<V>) {
     if (of.changed) setAskedAbout(of.values);
     else onClose();
   };
-  // "Back" is one more way to close the form. A form that waits for its answer tells it in a note.
+  // "Back" is one more way to close the form.
   const goOn = useRef<(() => void) | undefined>(undefined);
   useLayoutEffect(() =>
     guardLeaving((resume) => {
-      const stays = of.changed && !of.busy;
       goOn.current = resume;
-      if (stays) setAskedAbout(of.values);
+      if (of.changed) setAskedAbout(of.values);
       else onClose();
-      return stays;
+      return of.changed;
     }),
   );
   const drop = () => {

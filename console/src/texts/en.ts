@@ -55,7 +55,8 @@ export const en = {
   wrongPassword: "Name or password is wrong.",
   signOutDropsDrafts: "You have drafts that are not saved. They go with the session.",
   sessionEnds: {
-    refused: "The session has ended. The member has restarted, the token has expired, or the user has changed.",
+    refused:
+      "The session has ended. Possible causes: the member has restarted, the token has expired, or the password is new.",
     idle: "The session has ended after an hour without input.",
     otherTab: "The session has ended in another tab.",
     usersOn: "Users were switched on.",

@@ -55,7 +55,7 @@ export const zh: Texts = {
   wrongPassword: "用户名或密码错误。",
   signOutDropsDrafts: "还有尚未保存的草稿，退出后它们会丢失。",
   sessionEnds: {
-    refused: "会话已结束：成员重启了、token 已过期，或者用户有变更。",
+    refused: "会话已结束。可能的原因：成员重启了、token 已过期，或者密码已更改。",
     idle: "一小时没有操作，会话已结束。",
     otherTab: "会话已在另一个标签页中结束。",
     usersOn: "集群已启用认证。",
