@@ -230,16 +230,18 @@ func TestALocalClusterStartsAsPrinted(t *testing.T) {
 	require.Contains(t, out, "Authentication Status: true")
 }
 
-func TestTheListOfCommandsIsComplete(t *testing.T) {
+func TestTheManualShowsEachCommand(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("guide/commands.md")
-	require.NoError(t, err)
+	var manual strings.Builder
+	for _, page := range translations(t) {
+		manual.WriteString(textOf(t, page))
+	}
 	help := shellIn(t, t.TempDir())("cairn help")
 	commands := regexp.MustCompile(`(?m)^  (cairn [a-z][\w-]*)`).FindAllStringSubmatch(help, -1)
 	require.Greater(t, len(commands), 30)
 	for _, m := range commands {
-		if !regexp.MustCompile("`" + m[1] + "[ `]").Match(page) {
-			t.Errorf("add %q to docs/guide/commands.md", m[1])
+		if !strings.Contains(manual.String(), m[1]) {
+			t.Errorf("no page of the manual shows %q", m[1])
 		}
 	}
 }

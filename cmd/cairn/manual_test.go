@@ -17,6 +17,7 @@ import (
 // foreignFlags lists, by page, the flags of other programs and the examples of wrong flags.
 var foreignFlags = map[string]string{
 	"CONTRIBUTING.md": "watch",
+	"application.md":  "armor system now network restart",
 	"ci.md":           "fresh",
 	"curl.md":         "data-binary etag-save etag-compare",
 	"from-etcd.md":    "etcd-servers",

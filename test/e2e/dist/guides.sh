@@ -4,7 +4,7 @@
 #
 # guides_job.sh prepares the first three arguments.
 #
-#   test/e2e/dist/guides.sh dist TOOLS debian.tar [image] [bitnami] [package] [unit] [programs] [secure] [kubernetes]
+#   test/e2e/dist/guides.sh dist TOOLS debian.tar [image] [bitnami] [package] [unit] [programs] [secure] [application] [kubernetes]
 set -euo pipefail
 [ $$ = 1 ] || exec unshare --net --mount --pid --kill-child --mount-proc "$0" "$@"
 module=$(realpath "$(dirname "$0")/../../..")
@@ -161,7 +161,6 @@ unit() {
 programs() {
 	boot
 	podman cp "$module/test/testtime/wait.sh" debian:/src
-	printed service ExecReload | podman exec -i debian tee /etc/systemd/system/web.service
 	printed programs 'queue work' | podman exec -i debian tee /etc/systemd/system/worker.service
 	on_debian <"$module/test/e2e/dist/guides_programs.sh"
 
@@ -253,6 +252,9 @@ secure() (
 	for i in 1 2 3 4; do ip address del "10.0.0.$i/32" dev lo; done
 )
 
+# shellcheck source=guides_application.sh
+. "$module/test/e2e/dist/guides_application.sh"
+
 # pod NAME prints the pod of a manifest of kubeadm as JSON.
 pod() { kubectl patch --local -p '{}' -o json -f "/etc/kubernetes/manifests/$1.yaml"; }
 
@@ -295,7 +297,7 @@ kubernetes() {
 	kill $!
 }
 
-[ $# != 0 ] || set -- image bitnami package unit programs secure kubernetes
+[ $# != 0 ] || set -- image bitnami package unit programs secure application kubernetes
 for part; do
 	$part
 	podman rm -af -t 0

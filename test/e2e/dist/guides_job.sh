@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../../.."
 # shellcheck source=/dev/null
 . test/e2e/packages.sh
-need mmdebstrap iproute2 iptables curl jq
+need age mmdebstrap iproute2 iptables curl jq
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/guides
 mkdir -p "$cache"

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# The part "programs" of guides.sh runs this in a Debian with systemd. The units web and worker are those of the guides.
+# The part "programs" of guides.sh runs this in a Debian with systemd. The unit worker is that of the guide.
 # shellcheck source=/dev/null
 . /src/wait.sh
-trap 'journalctl --no-pager -n 40 -u web -u worker -u site' ERR
+trap 'journalctl --no-pager -n 40 -u worker -u site' ERR
 dpkg -x cairn_*.deb files
 systemctl stop etcd
 cp files/usr/bin/cairn /usr/bin/cairn
@@ -17,28 +17,8 @@ override() {
 	printf '%s\n' '[Service]' Environment=ETCDCTL_ENDPOINTS=127.0.0.1:2379 "${@:2}" >"/etc/systemd/system/$1.service.d/test.conf"
 	systemctl daemon-reload
 }
-logs() { [[ $(journalctl -u "$1") == *"$2"* ]]; }
 is() { [ "$(systemctl show -P "$2" "$1")" = "$3" ]; }
-listed() { [ -n "$(cairn get web/ --prefix)" ]; }
 answers() { [ "$(curl -fsS -m 60 127.0.0.1:8090)" = "$1" ]; }
-
-# A reload keeps the server, and a stop is no failure.
-cat >/opt/web/server.py <<'PYTHON'
-import http.server, signal
-signal.signal(signal.SIGHUP, lambda *_: print("reloaded", flush=True))
-open("healthz", "w")
-http.server.test(http.server.SimpleHTTPRequestHandler, port=8080)
-PYTHON
-sed -i 's/--addr :8080/--addr 127.0.0.1:8080/' /etc/systemd/system/web.service
-override web WorkingDirectory=/opt/web
-systemctl start web
-eventually listed
-systemctl reload web
-eventually logs web reloaded
-is web NRestarts 0
-systemctl stop web
-is web Result success
-test -z "$(cairn get web/ --prefix)"
 
 # A stopped worker finishes its task. With systemd's default, the program gets the signal, and the task stays.
 cat >/opt/shop/send.sh <<'SCRIPT'

@@ -108,7 +108,7 @@ skopeo inspect "docker-archive:$(ls cairn-*-client-"$arch".tar)" >/dev/null || f
 skopeo copy -q "oci-archive:$(ls cairn-*-client-"$arch".tar)" "oci:$dir/layout:client" || fail "its image is not valid OCI"
 umoci unpack --image "$dir/layout:client" "$dir/client-bundle" >"$dir/umoci.log" 2>&1 || fail "$(cat "$dir/umoci.log")"
 # The path is that of the guide's Dockerfile. The image has no library, so the program is static.
-copied=$(sed -n 's/^COPY --from=cairn-client:VERSION \([^ ]*\) .*/\1/p' "$module/docs/guide/install.md")
+copied=$(sed -n 's/^COPY --from=cairn-client:VERSION \([^ ]*\) .*/\1/p' "$module/docs/guide/application.md")
 same "$(chroot "$dir/client-bundle/rootfs" "$copied" --endpoints "${client[image]}" get greeting --print-value-only)" \
 	hello "get in the image of cairn-client"
 stop image
