@@ -8,7 +8,27 @@
 //
 //	go doc github.com/cairn-kv/cairn/internal/config.Config
 //
-// For tests, package cairntest starts a member in one line.
+// For tests, package cairntest starts a member in one line. examples/embed is a whole program.
+//
+// # In a cluster
+//
+// Give each member a fixed peer port. Start returns only when a majority of the members runs, so
+// start them at the same time. Its context limits only the start: always call Stop. Each member has
+// its own Prometheus registry, which it serves at /metrics.
+//
+// # What only the program cairn does
+//
+// Start does not set up your process. Without these settings, speed and memory can differ from the
+// published figures:
+//
+//   - Start reads no flags, variables or configuration file, handles no signals, and does not
+//     notify systemd.
+//   - Set MemoryLimit. The default assumes that the member may use all memory of its container.
+//   - If the background work of the member delays requests, set GOMAXPROCS to the number of
+//     processors plus one. With many cores and little memory, lower it to at most one for each
+//     32 MiB of MemoryLimit.
+//   - The program tunes the garbage collector, and returns idle memory. Set GOGC and GOMEMLIMIT.
+//   - The program silences the log of grpc-go. Call grpclog.SetLoggerV2.
 package cairn
 
 import (

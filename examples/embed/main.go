@@ -23,8 +23,6 @@ func main() {
 	}
 }
 
-// docs:begin serve
-
 // serve runs a member until ctx ends, or until the member stops by itself.
 func serve(ctx context.Context, dir string, ready func(endpoint string)) error {
 	anyPort := []url.URL{{Scheme: "http", Host: "127.0.0.1:0"}}
@@ -46,5 +44,3 @@ func serve(ctx context.Context, dir string, ready func(endpoint string)) error {
 	}
 	return errors.Join(err, member.Stop())
 }
-
-// docs:end

@@ -39,8 +39,6 @@ func main() {
 	}
 }
 
-// docs:begin report
-
 // State is what a machine reports.
 type State struct {
 	Goroutines int
@@ -73,9 +71,6 @@ func report(ctx context.Context, c *client.Client, name string) error {
 	}
 }
 
-// docs:end
-// docs:begin monitor
-
 // monitor prints which machines come and go, with the last state of each.
 func monitor(ctx context.Context, c *client.Client) error {
 	last := map[string]State{}
@@ -103,5 +98,3 @@ func monitor(ctx context.Context, c *client.Client) error {
 	}
 	return nil
 }
-
-// docs:end

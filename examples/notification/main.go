@@ -41,8 +41,6 @@ func main() {
 	}
 }
 
-// docs:begin agent
-
 // agent carries out each command that it has not answered yet, and writes an answer.
 func agent(ctx context.Context, c *client.Client, name string) error {
 	agents := registry.Service{Client: c, Name: "agents", TTL: 10 * time.Second}
@@ -77,8 +75,6 @@ func agent(ctx context.Context, c *client.Client, name string) error {
 	}
 	return nil
 }
-
-// docs:end
 
 // send writes a command and waits until every agent that lives has answered. Then it deletes the
 // command, so that later agents do not carry it out.
