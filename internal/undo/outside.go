@@ -160,6 +160,12 @@ func (s *outsideSearch) add(c Change) error {
 	return nil
 }
 
+// FolderWith returns the folder that has the keys outside, and also a key or a prefix.
+func (o *Outside) FolderWith(key string) string {
+	shared := commonPrefix(o.Folder, key)
+	return shared[:strings.LastIndexByte(shared, '/')+1]
+}
+
 func (o *Outside) count(key string, deleted bool) {
 	if o.Keys == 0 {
 		o.Folder = key
@@ -167,8 +173,7 @@ func (o *Outside) count(key string, deleted bool) {
 	if o.Keys == 0 || (deleted && o.Deleted == 0) {
 		o.Example = key
 	}
-	shared := commonPrefix(o.Folder, key)
-	o.Folder = shared[:strings.LastIndexByte(shared, '/')+1]
+	o.Folder = o.FolderWith(key)
 	o.Keys++
 	if deleted {
 		o.Deleted++

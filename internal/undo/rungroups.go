@@ -10,7 +10,9 @@ import (
 
 // splitByAuthor asks about each request only if a sample has several users: a question is a call
 // to all members.
-func (f *RunFinder) splitByAuthor(g requestGroup) []requestGroup {
+func (f *RunFinder) splitByAuthor(
+	g requestGroup, regroup func([]request) []requestGroup,
+) []requestGroup {
 	author := func(r request) string { return f.Author(r.revision, r.key, r.kind == Deletion) }
 	if f.Author == nil || g.last().user != "" ||
 		author(g.last()) == "" && (len(g.requests) == 1 || author(g.requests[0]) == "") {
@@ -26,7 +28,7 @@ func (f *RunFinder) splitByAuthor(g requestGroup) []requestGroup {
 		}
 		g.requests[i].user = user
 	}
-	parts := f.group(g.requests)
+	parts := regroup(g.requests)
 	unknown := slices.ContainsFunc(g.requests, func(r request) bool { return r.user == "" })
 	for i := range parts {
 		parts[i].cut = unknown && len(parts) > 1
@@ -45,6 +47,10 @@ type requestGroup struct {
 
 func (g requestGroup) last() request { return g.requests[len(g.requests)-1] }
 
+func (g requestGroup) isUnwanted() bool {
+	return !slices.ContainsFunc(g.requests, func(r request) bool { return r.wanted })
+}
+
 // apart reports whether too much may lie between two requests of one run.
 func (f *RunFinder) apart(last, r request) bool {
 	if last.time.IsZero() || r.time.IsZero() {
@@ -60,32 +66,6 @@ func (g requestGroup) accepts(r request) bool {
 	began := g.requests[0].revision
 	again := r.kind == Creation && r.reborn >= began
 	return r.user == g.requests[g.lead].user && r.oldest < began && !again
-}
-
-// resembles reports whether two requests may have one author, as far as their keys tell.
-func (f *RunFinder) resembles(a, b request) bool {
-	if !f.SplitOverwrites || a.kind != Overwrite || a.root != "" {
-		return true
-	}
-	return topFolder(a.key) == topFolder(b.key) && f.isRoutine(a) == f.isRoutine(b)
-}
-
-// topFolder returns "" for a key without a folder.
-func topFolder(key string) string {
-	folder, _, found := strings.Cut(strings.TrimPrefix(key, "/"), "/")
-	if !found {
-		return ""
-	}
-	return folder
-}
-
-// isRoutine reports whether an overwrite follows another one of its key without a pause.
-func (f *RunFinder) isRoutine(r request) bool {
-	all := f.requests[Overwrite]
-	i, found := slices.BinarySearchFunc(all, r.oldest, func(r request, revision int64) int {
-		return cmp.Compare(r.revision, revision)
-	})
-	return found && !f.apart(all[i], r)
 }
 
 // group returns the runs, the newest first. A request joins the largest run that accepts
@@ -108,8 +88,7 @@ func (f *RunFinder) group(requests []request) (groups []requestGroup) {
 		})
 		i := -1
 		for j, g := range open {
-			fits := groups[g].accepts(r) && f.resembles(groups[g].requests[0], r)
-			if fits && (i < 0 || groups[g].keys >= groups[open[i]].keys) {
+			if groups[g].accepts(r) && (i < 0 || groups[g].keys >= groups[open[i]].keys) {
 				i = j
 			}
 		}
@@ -139,16 +118,16 @@ func (f *RunFinder) group(requests []request) (groups []requestGroup) {
 func foldRepeats(groups []requestGroup) (kept []requestGroup) {
 	newest := map[string]int{} // indexes of kept
 	isNew := func(r request) bool {
-		_, seen := newest[r.key]
-		return !seen || r.keys > 1
+		_, seen := newest[r.foldName()]
+		return !seen || r.changes > 1
 	}
 	for _, g := range groups {
 		stays := slices.ContainsFunc(g.requests, isNew)
 		for _, r := range g.requests {
 			if !stays {
-				kept[newest[r.key]].repeats++
-			} else if r.keys == 1 && isNew(r) {
-				newest[r.key] = len(kept)
+				kept[newest[r.foldName()]].repeats++
+			} else if r.keys == 1 && r.changes == 1 && isNew(r) {
+				newest[r.foldName()] = len(kept)
 			}
 		}
 		if stays {
@@ -156,6 +135,14 @@ func foldRepeats(groups []requestGroup) (kept []requestGroup) {
 		}
 	}
 	return kept
+}
+
+// foldName is the same for the requests that repeat each other. All tasks of a queue do.
+func (r request) foldName() string {
+	if r.hasOneTask() {
+		return r.key[:strings.LastIndexByte(r.key, '/')+1]
+	}
+	return r.key
 }
 
 func (f *RunFinder) runOf(g requestGroup) Run {

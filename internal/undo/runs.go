@@ -17,8 +17,8 @@ const (
 	// runGap takes its place for RunFinder.JoinUntimed. It counts revisions.
 	runGap = 100
 
-	maxRequestBytes = 16 << 20 // of the requests of one kind that a finder remembers
-	requestOverhead = 312      // bytes of memory
+	maxRequestBytes = 20 << 20 // of the requests of one kind that a finder remembers
+	requestOverhead = 400      // bytes of memory
 	maxOpenRuns     = 64       // that a request may join
 	maxEnded        = 1 << 17  // deleted keys that a finder remembers
 	authorSamples   = 200      // requests of a long run that must agree on its user
@@ -95,6 +95,7 @@ type request struct {
 	wanted    bool  // see RunFinder.Wants
 	uninstall int64 // the revision of the mark, if it is a part of a helm uninstall
 	objectChange
+	shape
 }
 
 // objectChange is what a request means in Kubernetes.
@@ -117,11 +118,10 @@ type RunFinder struct {
 	// Fold makes room if there are more runs than the caller wants: of the repeated writes of one
 	// key, only the newest stays.
 	Fold bool
-	// SplitOverwrites keeps an edit apart from what programs write in the same seconds, such as the
-	// holder of a lock. It suits a caller that lists all runs: one mistake may become several.
-	SplitOverwrites bool
 	// Author, if set, finds users that the changes lack. Runs asks it only about its result.
 	Author func(revision int64, key string, deleted bool) string
+	// WasDeleted, if set, reports whether a request has deleted a key, and not the end of its lease.
+	WasDeleted func(revision int64, key string) bool
 	// Wants, if set, selects the runs that have at least one such change. They stay whole.
 	Wants func(key string, v intent.Verdict) bool
 
@@ -130,6 +130,7 @@ type RunFinder struct {
 	requests [Creation + 1][]request
 	bytes    [Creation + 1]int
 	forgot   [Creation + 1]bool
+	leased   []request // the newest deletions of settings that had one lease
 	objects  intent.Tracker
 	skipped  request // the last revision that began with locks or instances
 	// ended has the revisions that have created the deleted keys, by a hash of the key.
@@ -160,12 +161,18 @@ func (f *RunFinder) Add(c Change) intent.Verdict {
 		return v
 	}
 	r := f.requestOf(c, version.GetLease())
+	shared := key
+	if r.changes > 1 {
+		shared = commonPrefix(r.key[:r.shared], key)
+	}
 	if r.changes == 1 || kind < r.kind {
 		r.kind, r.key, r.keys, r.oldest = kind, key, 0, math.MaxInt64
 		r.objectChange = objectChange{v.Root, v.Kind, v.Automatic, v.Deletion.Began, v.Helm}
-		r.version, r.shared = version.GetVersion(), len(key)
+		r.version = version.GetVersion()
 	}
-	r.shared = len(commonPrefix(r.key[:r.shared], key))
+	r.shared = len(shared)
+	r.counts[kind]++
+	r.add(c, key, layoutRoleOf(version))
 	r.wanted = r.wanted || f.Wants == nil || f.Wants(key, v)
 	if r.changes > 1 { // an API server writes one key at a time
 		r.automatic, r.follows, r.helm = false, 0, intent.HelmRole{}
@@ -226,7 +233,7 @@ func (f *RunFinder) requestOf(c Change, lease int64) *request {
 func (r request) size() int {
 	release := r.helm.Release
 	return len(r.key) + len(r.objectKind) + len(release.Namespace) + len(release.Name) +
-		requestOverhead
+		len(r.lastFolder) + requestOverhead
 }
 
 // isSubject is false for a request that has only followed from another deletion.
@@ -251,9 +258,7 @@ func (f *RunFinder) finish() {
 // wantedGroups returns the runs of a kind, the newest first.
 func (f *RunFinder) wantedGroups(kind RunKind) []requestGroup {
 	f.finish()
-	return slices.DeleteFunc(f.group(f.requests[kind]), func(g requestGroup) bool {
-		return !slices.ContainsFunc(g.requests, func(r request) bool { return r.wanted })
-	})
+	return slices.DeleteFunc(f.group(f.requests[kind]), requestGroup.isUnwanted)
 }
 
 func (f *RunFinder) finishRequest() {
@@ -261,6 +266,9 @@ func (f *RunFinder) finishRequest() {
 	f.current.changes = 0
 	if r.changes == 0 {
 		return
+	}
+	if r.lease != 0 && r.onlyDeletes() && r.hasSetting && r.root == "" && r.wanted {
+		f.leased = append(f.leased[max(0, len(f.leased)+1-maxLeasedQuestions):], r)
 	}
 	if r.lease != 0 || r.automatic || r.endsTask {
 		return
@@ -282,7 +290,7 @@ func (f *RunFinder) Runs(kind RunKind, n int) (runs []Run) {
 		groups = foldRepeats(groups)
 	}
 	for _, group := range groups[:min(n, len(groups))] {
-		for _, part := range f.splitByAuthor(group) {
+		for _, part := range f.splitByAuthor(group, f.group) {
 			runs = append(runs, f.runOf(part))
 		}
 	}
@@ -297,5 +305,6 @@ func (f *RunFinder) Largest(kind RunKind) (_ Run, ok bool) {
 		return Run{}, false
 	}
 	byKeys := func(a, b requestGroup) int { return cmp.Compare(a.keys, b.keys) }
-	return f.runOf(slices.MaxFunc(f.splitByAuthor(slices.MaxFunc(groups, byKeys)), byKeys)), true
+	parts := f.splitByAuthor(slices.MaxFunc(groups, byKeys), f.group)
+	return f.runOf(slices.MaxFunc(parts, byKeys)), true
 }

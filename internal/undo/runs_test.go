@@ -180,21 +180,3 @@ func TestTheLeaseOfTheManagerPartsMistakesWithoutTimes(t *testing.T) {
 	all := f.Mistakes()
 	require.Equal(t, "[roles/00 roles/30] [roles/32]", fmt.Sprint(all[0].Objects, all[1].Objects))
 }
-
-func TestAnEditStaysApartFromTheWritesOfPrograms(t *testing.T) {
-	for _, c := range []struct{ script, joined, split string }{
-		{"=config/x . =a =config/x =b", "11-13", "11,13; 12"},
-		{"=a . =a =a =b", "12-13; 11; 10", "11,13; 12; 10"},
-		{"=a =b =c", "10-12", "10-12"},
-	} {
-		for split, want := range map[bool]string{false: c.joined, true: c.split} {
-			f := finderOf(c.script)
-			f.SplitOverwrites = split
-			var got []string
-			for _, run := range f.Runs(Overwrite, 10) {
-				got = append(got, run.Revisions.String())
-			}
-			require.Equal(t, want, strings.Join(got, "; "), c.script)
-		}
-	}
-}

@@ -13,7 +13,7 @@ import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { AccessAnswer } from "../types.ts";
 import { Findings } from "./key.tsx";
-import { type Run, type Target, timelineOf } from "./planner.ts";
+import { type Target, timelineOf } from "./planner.ts";
 import { type Applied, PreviewOf } from "./preview.tsx";
 import { Reach } from "./reach.tsx";
 import { Moment, Runs } from "./timeline.tsx";
@@ -42,12 +42,6 @@ function chosenTarget(): Target | undefined {
   return id ? { revisions: id } : undefined;
 }
 
-/** Kubernetes may finish a deletion long after the user has asked for it. */
-const endOf = (run: Run) => (run.object ? run.first : run.last);
-
-/** One key that is written again and again is the work of a program. */
-const isRoutine = (run: Run) => run.keys === 1 && (run.repeats ?? 0) > 1;
-
 function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const { id, rev } = route.value.params;
   const [depth, setDepth] = useState(0);
@@ -56,13 +50,11 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const timeline = useLoad((signal) => timelineOf(prefix, depth, signal), [depth, round]);
   useFollow(timeline.refresh, timelineEvery);
   const target = chosenTarget();
-  // New keys are rarely the mistake, and their undo would delete them.
-  const losses = timeline.data?.runs.filter((r) => r.kind !== "creation").sort((a, b) => endOf(b) - endOf(a));
-  const last = losses?.find((r) => !isRoutine(r)) ?? losses?.[0];
+  const offered = timeline.data?.offered;
   const keysPrefix = timeline.data?.prefix ?? prefix;
   useEffect(() => {
-    if (!target && last) change({ id: last.revisions }, true);
-  }, [!target, last]);
+    if (!target && offered) change({ id: offered }, true);
+  }, [!target, offered]);
   useEffect(() => setResult(undefined), [id, rev]);
   if (timeline.error?.denied) return <OwnPrefixes />;
 

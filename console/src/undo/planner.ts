@@ -11,14 +11,24 @@ export interface ObjectName {
 
 export const pathOf = (o: ObjectName) => (o.namespace ? `${o.namespace}/${o.name}` : o.name);
 
-/** Run is a series of changes that one user made without a pause. */
-export interface Run {
-  kind: "deletion" | "overwrite" | "creation";
+/** Kinds counts the keys of a change. */
+export interface Kinds {
+  added: number;
+  changed: number;
+  deleted: number;
+}
+
+/** Run is one deliberate change: a request, the parts of a large change, or a loop of a script. */
+export interface Run extends Kinds {
   first: number;
   last: number;
   revisions: string;
   time: number; // 0 if it is not known
   user: string;
+  other_user?: boolean; // whose name the user may not see
+  leased?: boolean; // it has deleted keys of one lease
+  requests: number;
+  parts?: (Kinds & { revision: number; prefix: string })[]; // the newest requests, if there are several
   keys: number;
   key: string; // one of them, in base64
   partial?: boolean; // it may have begun earlier
@@ -34,6 +44,8 @@ export interface Timeline {
   after: number; // the search has covered the changes after this revision
   more: boolean; // a deeper search may find older runs
   prefix?: string; // of the runs, if the user has typed the name of an object in place of a prefix
+  offered?: string; // the revisions that cairn undo would offer, too
+  no_users?: boolean; // the members have not told all users in time
 }
 
 /** Target is the state at a revision, or the state without some revisions, such as "5-9,12". */
@@ -80,6 +92,7 @@ export interface Outside {
   folder: string; // that has all of them, in base64
   revisions: string;
   unchecked: boolean; // the member could not read all changes
+  both?: string; // a prefix with both sides of the change, in base64, if the user may read it
 }
 
 export interface Preview {

@@ -87,6 +87,11 @@ function OnlyAPart({ of }: { of?: Outside }) {
     <div>
       <p class="warning">{t.onlyAPart(count(of.keys), count(of.deleted), example)}</p>
       <UndoCommand text={commandFor(fromBase64(of.folder), { revisions: of.revisions })} />
+      {of.both !== undefined && (
+        <p>
+          <a href={address("undo", { p: fromBase64(of.both), id: of.revisions })}>{t.previewBothSides}</a>
+        </p>
+      )}
     </div>
   );
 }
@@ -98,7 +103,9 @@ function Steps({ prefix, target, before, applied, preview }: Props & { preview: 
   const planned = shown.filter((s) => !s.left);
   const left = shown.filter((s) => s.left);
   // Since a moment, others may have written on purpose. So only deleted keys are ticked, as in `cairn undo --at`.
-  const usual = (s: Step) => !preview.command && (target.revisions || s.action === "bring-back");
+  // After a move, a deletion alone would leave the keys under neither name.
+  const mayLose = (s: Step) => s.action !== "bring-back" && !!preview.outside?.deleted;
+  const usual = (s: Step) => !preview.command && !mayLose(s) && (target.revisions || s.action === "bring-back");
   // After an undo, the keys that remain are those that the user did not want, and those that it has not reached.
   const suggested = (s: Step) => (before ? before.ticked.has(s.key) : usual(s));
   const [marked, setTicked] = useState(() => planned.filter(suggested));

@@ -2,6 +2,7 @@
 import { useState } from "preact/hooks";
 import { type Int64, inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, reveal } from "../bytes.ts";
+import { report } from "../cluster.ts";
 import { count, span } from "../format.ts";
 import { Field, Form, useForm } from "../parts/form.tsx";
 import { Empty, explain, KeyName, Time } from "../parts/small.tsx";
@@ -9,13 +10,23 @@ import { eachChange } from "../past.ts";
 import { address, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { parseMoment } from "./moment.ts";
-import { pathOf, type Run, type Timeline } from "./planner.ts";
+import { type Kinds, pathOf, type Run, type Timeline } from "./planner.ts";
+
+const kindsOf = (of: Kinds) => (["deleted", "changed", "added"] as const).filter((kind) => of[kind] > 0);
+
+const countsOf = (of: Kinds) =>
+  kindsOf(of)
+    .map((kind) => t.runs[kind](count(of[kind])))
+    .join(t.betweenCounts);
 
 function titleOf(r: Run): string {
+  const kinds = kindsOf(r);
   if (r.release) return t.releaseUninstalled;
-  if (!r.object) return t.runs[r.kind](count(r.keys));
-  return t.objectRuns[r.kind](r.subjects.length > 1 ? t.objects(count(r.keys)) : reveal(r.object.kind));
+  if (!r.object || kinds.length > 1) return countsOf(r);
+  return t.objectRuns[kinds[0] ?? "deleted"](r.subjects.length > 1 ? t.objects(count(r.keys)) : reveal(r.object.kind));
 }
+
+const colorOf = (of: Kinds) => (of.deleted > 0 ? "deletion" : of.changed > 0 ? "overwrite" : "creation");
 
 /** Subjects names what a run has hit: a release, a folder, or the keys themselves. */
 function Subjects({ of: r }: { of: Run }) {
@@ -39,34 +50,72 @@ function Subjects({ of: r }: { of: Run }) {
   );
 }
 
-export function Runs({ of, prefix, deeper }: { of: Timeline; prefix: Bytes; deeper: () => void }) {
+function Row({ of: r, prefix }: { of: Run; prefix: Bytes }) {
+  const { id } = route.value.params;
+  const user = r.other_user ? t.anotherUser : reveal(r.user);
+  const { parts = [] } = r;
+  const hasChosen = parts.some((p) => String(p.revision) === id);
+  const link = (revisions: string) => ({
+    href: address("undo", { p: prefix, id: revisions }),
+    "aria-current": revisions === id || undefined,
+  });
   return (
-    <div class="runs">
-      {of.runs.length === 0 && <Empty>{t.noChangesAfter(count(of.after))}</Empty>}
-      {of.runs.map((r) => (
-        <a
-          key={`${r.kind} ${r.first}`}
-          class={r.kind}
-          href={address("undo", { p: prefix, id: r.revisions })}
-          aria-current={r.revisions === route.value.params.id || undefined}
-        >
-          <b>{titleOf(r)}</b>
-          <span class="quiet">
-            {r.time > 0 ? <Time ms={r.time} /> : `${t.revision} ${count(r.first)}`}
-            {r.user && ` · ${reveal(r.user)}`}
-          </span>
-          <Subjects of={r} />
-          {r.repeats && <span class="quiet">{t.earlierWrites(count(r.repeats))}</span>}
-          {r.partial && <span class="warn">{t.mayBeLonger}</span>}
-        </a>
-      ))}
-      {of.runs.length > 0 && of.after > 1 && <p class="quiet">{t.searchedAfter(count(of.after))}</p>}
-      {of.more && (
-        <button type="button" class="link" onClick={deeper}>
-          {t.older}
-        </button>
+    <>
+      <a class={colorOf(r)} {...link(r.revisions)}>
+        <b>{titleOf(r)}</b>
+        <span class="quiet">
+          {r.time > 0 ? <Time ms={r.time} /> : `${t.revision} ${count(r.first)}`}
+          {user && ` · ${user}`}
+        </span>
+        <Subjects of={r} />
+        {r.leased && <span class="quiet">{t.hadLease}</span>}
+        {r.repeats && <span class="quiet">{t.earlierWrites(count(r.repeats))}</span>}
+        {r.partial && <span class="warn">{t.mayBeLonger}</span>}
+      </a>
+      {parts.length > 0 && (r.revisions === id || hasChosen) && (
+        <details open={hasChosen} style={{ margin: "4px 0 4px 32px" }}>
+          <summary>{t.chooseRequest(count(r.requests))}</summary>
+          {parts.map((p) => (
+            <a key={p.revision} class={colorOf(p)} {...link(String(p.revision))}>
+              <span>{t.onlyRevision(count(p.revision))}</span>
+              <span class="quiet">{countsOf(p)}</span>
+              <KeyName name={fromBase64(p.prefix)} plain />
+            </a>
+          ))}
+          {parts.length < r.requests && <p class="quiet">{t.olderParts(count(r.first))}</p>}
+        </details>
       )}
-    </div>
+    </>
+  );
+}
+
+/** whyNoUser explains the rows that name no user. */
+function whyNoUser({ runs, no_users }: Timeline): string {
+  if (runs.every((r) => r.user) || !report.value) return "";
+  if (!report.value.auth_enabled) return t.noUsersWithoutAuth;
+  if (no_users) return t.usersNotTold;
+  const unknown = runs.some((r) => !r.user && !r.other_user);
+  return [unknown && t.userNotKnown, runs.some((r) => r.other_user) && t.onlyRootSeesUsers].filter(Boolean).join(" ");
+}
+
+export function Runs({ of, prefix, deeper }: { of: Timeline; prefix: Bytes; deeper: () => void }) {
+  const why = whyNoUser(of);
+  return (
+    <>
+      <div class="runs">
+        {of.runs.length === 0 && <Empty>{t.noChangesAfter(count(of.after))}</Empty>}
+        {of.runs.map((r) => (
+          <Row key={r.first} of={r} prefix={prefix} />
+        ))}
+        {of.runs.length > 0 && of.after > 1 && <p class="quiet">{t.searchedAfter(count(of.after))}</p>}
+        {of.more && (
+          <button type="button" class="link" onClick={deeper}>
+            {t.older}
+          </button>
+        )}
+      </div>
+      {why && <p class="quiet">{why}</p>}
+    </>
   );
 }
 
@@ -108,12 +157,16 @@ export function Moment({ prefix }: { prefix: Bytes }) {
     go("undo", { p: prefix, rev: String(revision) });
     setWarning({ text, view: location.hash });
   });
+  const typed = parseMoment(form.values.moment, new Date());
   return (
     <Form of={form}>
       <div class="bar">
         <Field of={form} name="moment" label={t.otherMoment} placeholder="14:05, rev:812" />
         <button type="submit">{t.showMoment}</button>
       </div>
+      {typeof typed === "number" && (
+        <a href={address("undo", { p: prefix, id: String(typed) })}>{t.onlyRevision(count(typed))}</a>
+      )}
       {warning.text && warning.view === address("undo", route.value.params) && (
         <p class="warning" role="alert">
           {warning.text}

@@ -39,6 +39,8 @@ type outside struct {
 	Folder    []byte `json:"folder"`
 	Revisions string `json:"revisions"`
 	Unchecked bool   `json:"unchecked"`
+	// Both is a prefix with both sides of the change. It is nil if the caller may not read it.
+	Both *[]byte `json:"both,omitempty"`
 }
 
 type step struct {
@@ -86,7 +88,11 @@ func makePreview(ctx context.Context, s *session, q *request) (any, error) {
 	}
 	if o := plan.Outside(ctx, s.access); o.Keys > 0 || o.Unchecked {
 		out.Outside = &outside{o.Keys, o.Deleted, []byte(o.Example), []byte(o.Folder),
-			o.Revisions.String(), o.Unchecked}
+			o.Revisions.String(), o.Unchecked, nil}
+		both := []byte(o.FolderWith(choice.Prefix))
+		if o.Keys > 0 && s.checkRead(ctx, &request{Prefix: both}) == nil {
+			out.Outside.Both = &both
+		}
 	}
 	return out, nil
 }

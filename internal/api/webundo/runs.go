@@ -2,17 +2,14 @@ package webundo
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/intent"
@@ -20,30 +17,43 @@ import (
 
 const (
 	firstSearch = 50_000 // revisions; each further depth reads four times as many
-	firstRuns   = 10     // of each kind; each further depth doubles them
+	firstRuns   = 20     // of each kind; each further depth doubles them
 	maxRuns     = 320
 	maxSubjects = 3   // that a row names
 	maxSample   = 256 // bytes of the key that stands for a run
-
-	// Each question for a user goes to all members, and waits for those that are down.
-	maxQuestions = 500 // for each kind
-	askWithin    = 5 * time.Second
 )
-
-var kindNames = [...]string{
-	undo.Deletion: "deletion", undo.Overwrite: "overwrite", undo.Creation: "creation",
-}
 
 type timeline struct {
 	Runs  []run `json:"runs"`  // the newest first
 	After int64 `json:"after"` // the search has covered the changes after this revision
 	More  bool  `json:"more"`  // a greater depth may find more
 	// Prefix is set if the text of the request was a name. A preview of the runs needs this one.
-	Prefix string `json:"prefix,omitempty"`
+	Prefix  string `json:"prefix,omitempty"`
+	Offered string `json:"offered,omitempty"`  // the revisions of undo.Offered
+	NoUsers bool   `json:"no_users,omitempty"` // the members have not told all users in time
 }
 
+// counts has numbers of keys.
+type counts struct {
+	Added   int64 `json:"added"`
+	Changed int64 `json:"changed"`
+	Deleted int64 `json:"deleted"`
+}
+
+func countsOf(c undo.Counts) counts {
+	return counts{c[undo.Creation], c[undo.Overwrite], c[undo.Deletion]}
+}
+
+// part is one request of a run.
+type part struct {
+	counts
+	Revision int64  `json:"revision"`
+	Prefix   []byte `json:"prefix"`
+}
+
+// run is a row of the timeline: an undo.Edit.
 type run struct {
-	Kind      string `json:"kind"`
+	counts
 	First     int64  `json:"first"`
 	Last      int64  `json:"last"`
 	Revisions string `json:"revisions"`
@@ -52,6 +62,11 @@ type run struct {
 	Keys      int64  `json:"keys"`
 	Key       []byte `json:"key"`
 	Partial   bool   `json:"partial,omitempty"` // it may have begun earlier
+
+	OtherUser bool   `json:"other_user,omitempty"` // the caller may not see the name
+	Leased    bool   `json:"leased,omitempty"`
+	Requests  int64  `json:"requests"`
+	Parts     []part `json:"parts,omitempty"` // the newest ones, if there are several
 
 	Repeats int64       `json:"repeats,omitempty"` // earlier writes that are not listed
 	Object  *objectName `json:"object,omitempty"`  // that Key has
@@ -104,7 +119,7 @@ func searchRuns(
 	ctx context.Context, s *session, q *request, wants func(string, intent.Verdict) bool,
 ) (*timeline, error) {
 	out := &timeline{Runs: []run{}, After: max(1, s.revision-firstSearch<<(2*q.Depth))}
-	finder := &undo.RunFinder{SeesPuts: true, SplitOverwrites: true, Wants: wants}
+	finder := &undo.RunFinder{SeesPuts: true, Wants: wants}
 	err := s.historyAt(out.After).Changes(ctx, q.choice().Range, func(c undo.Change) error {
 		finder.Add(c)
 		// A user who has typed a whole key wants to see each of its writes.
@@ -118,46 +133,37 @@ func searchRuns(
 	} else {
 		out.More = out.After > 1
 	}
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
-	defer cancel()
 	n := min(firstRuns<<q.Depth, maxRuns)
-	for kind, name := range kindNames {
-		found := runsWithUsers(ctx, s, finder, undo.RunKind(kind), n)
-		out.More = out.More || len(found) == n && n < maxRuns
-		for _, r := range found {
-			out.Runs = append(out.Runs, run{Kind: name, First: r.First, Last: r.Last,
-				Revisions: r.Revisions.String(), Time: max(0, r.Began.UnixMilli()), User: r.User,
-				Keys: r.Keys, Key: sampleOf(r.Key), Subjects: subjectsOf(r),
-				Folder:  sampleOf(r.Prefix[:strings.LastIndexByte(r.Prefix, '/')+1]),
-				Release: path.Join(r.Release.Namespace, r.Release.Name),
-				Repeats: r.Repeats, Object: nameOf(r.Root, r.Key, r.ObjectKind),
-				Partial: r.Partial || r.Cut || out.After > 1 && r.First == out.After+1})
-		}
+	edits, hasUsers := editsWithUsers(ctx, s, finder, n)
+	var ofKind undo.Counts
+	for _, e := range edits {
+		row := runOf(e)
+		row.Partial = row.Partial || (out.After > 1 && e.First == out.After+1)
+		out.Runs = append(out.Runs, row)
+		ofKind[e.MainKind()]++
 	}
-	slices.SortFunc(out.Runs, func(a, b run) int { return cmp.Compare(b.First, a.First) })
+	offered, _ := undo.Offered(edits)
+	out.Offered, out.NoUsers = offered.Revisions.String(), !hasUsers
+	out.More = out.More || (slices.Max(ofKind[:]) >= int64(n) && n < maxRuns)
 	return out, nil
 }
 
-// runsWithUsers names no user if it cannot ask for all. A missing answer would cut a run in two.
-func runsWithUsers(
-	ctx context.Context, s *session, finder *undo.RunFinder, kind undo.RunKind, n int,
-) []undo.Run {
-	users, complete := map[int64]string{}, true
-	finder.Author = func(revision int64, key string, deleted bool) string {
-		if user, known := users[revision]; known || !complete {
-			return user
-		}
-		page, err := inspectpb.NewInspectClient(s.conn).History(ctx, &inspectpb.HistoryRequest{
-			Key: []byte(key), Of: []*inspectpb.Version{{Revision: revision, Deleted: deleted}}})
-		complete = err == nil && len(users) < maxQuestions
-		for _, version := range page.GetVersions() {
-			users[revision] = version.User
-		}
-		return users[revision]
+func runOf(e undo.Edit) run {
+	r := run{counts: countsOf(e.Counts), First: e.First, Last: e.Last,
+		Revisions: e.Revisions.String(), Time: max(0, e.Began.UnixMilli()), User: e.User,
+		Keys: e.Keys, Key: sampleOf(e.Key), Subjects: subjectsOf(e.Run),
+		Folder:  sampleOf(e.Prefix[:strings.LastIndexByte(e.Prefix, '/')+1]),
+		Release: path.Join(e.Release.Namespace, e.Release.Name),
+		Repeats: e.Repeats, Object: nameOf(e.Root, e.Key, e.ObjectKind),
+		Partial: e.Partial || e.Cut, Leased: e.Leased, Requests: e.Requests}
+	if e.User == undo.AnotherUser {
+		r.User, r.OtherUser = "", true
 	}
-	if runs := finder.Runs(kind, n); complete {
-		return runs
+	if e.Requests == 1 || e.Root != "" { // one step in the deletion of an object is of no use
+		return r
 	}
-	finder.Author = nil
-	return finder.Runs(kind, n)
+	for _, p := range e.Parts {
+		r.Parts = append(r.Parts, part{countsOf(p.Counts), p.Revision, sampleOf(p.Prefix)})
+	}
+	return r
 }

@@ -28,6 +28,10 @@ const value = async (key) => (await get(key))?.value.toString();
 const newLease = async () => (await call("v3/lease/grant", { TTL: 3600 })).ID;
 const row = (page, name) => page.getByRole("row", { name });
 const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
+const putOf = (key, value) => ({ request_put: { key: base64(key), value: base64(value) } });
+const deletionOf = (key) => ({ request_delete_range: { key: base64(key) } });
+const commit = async (...success) => (await call("v3/kv/txn", { success })).header.revision;
+const titles = (page) => page.locator(".runs b").allInnerTexts();
 
 async function lock(name, lease) {
   const { key } = await call("v3/lock/lock", { name: base64(name), lease });
@@ -70,6 +74,8 @@ test("a restricted user undoes her Delete all, and then the undo", async () => {
   await page.locator(".runs [aria-current]", { hasText: /200 keys deleted.*\d\d:\d\d:\d\d · eve/ }).waitFor();
   await page.getByRole("checkbox", { name: "routes/0", exact: true }).uncheck();
   await page.getByText("199 keys to bring back.").waitFor();
+  await page.locator(".runs a", { hasText: /1 key deleted.*another user/ }).waitFor();
+  await page.getByText("Only root sees the names of other users.").waitFor();
   await picture(page, "undo-run");
   assert.equal(await get("routes/199"), undefined);
 
@@ -96,15 +102,14 @@ test("a moment shows what was added, changed and deleted, and leaves locks alone
   await put("shop/db", '{"host":"db1.internal","port":5432,"pool":10}');
   const mistake = await remove("shop/a");
   await call("v3/lease/revoke", { ID: ended });
-  await put("shop/db", '{"host":"db1.internal","port":5432,"pool":100}');
-  await put("shop/new ", "x");
+  await commit(putOf("shop/db", '{"host":"db1.internal","port":5432,"pool":100}'), putOf("shop/new ", "x"));
   const held = await lock("shop/lock", await newLease());
 
   const page = await open("undo?p=none/");
   await page.getByLabel("Begins with").fill("shop/");
   for (const _ of [1, 2]) await page.waitForResponse(/inspect\/cluster/); // a new report must not clear the field
   await page.keyboard.press("Enter");
-  await page.getByText("1 key to reset.").waitFor();
+  await page.getByText("1 key to reset. 1 key to delete.").waitFor();
   await choose(page, "yesterday");
   await page.getByRole("alert").getByText("Type a past time").waitFor();
   await choose(page, "2020-01-01 10:00");
@@ -167,6 +172,87 @@ test("an undo of one side of a move says so before it writes", async () => {
   await page.getByText(/only a part of a change.*moved-from\/a/).waitFor();
   paste(await page.getByText(/^cairn undo .*moved-from\/$/).innerText());
   assert.equal(await value("moved-from/a"), "1");
+});
+
+test("each change has its row and its counts, and the newest is chosen", async () => {
+  await commit(...["a", "b", "c", "d"].map((key) => putOf(`rows/${key}`, "1")));
+  await commit(...["a", "b", "c", "e", "f"].map((key) => putOf(`rows/${key}`, "2")), deletionOf("rows/d"));
+  await commit(putOf("rows/a", "3"), putOf("rows/b", "3"));
+  await commit(putOf("rows/e", "3"), putOf("rows/f", "3"));
+  await put("rows/new", "1");
+  await put("rows/mails/1799155200418230114", "a task");
+  await put("rows/web/10.0.0.1:80", "10.0.0.1:80", await newLease());
+  await lock("rows/lock", await newLease());
+  const page = await open("undo?p=rows/");
+  await page.locator(".runs [aria-current]", { hasText: /1 key added.*rows\/new/ }).waitFor();
+  const mixed = "1 key deleted, 3 keys changed, 2 keys added";
+  assert.deepEqual(await titles(page), ["1 key added", "2 keys changed", "2 keys changed", mixed, "4 keys added"]);
+  await editing(page);
+  await page.getByRole("link", { name: "2 keys changed" }).first().click();
+  await page.getByText("2 keys to reset.").waitFor();
+  await picture(page, "undo-rows");
+  await apply(page, "Undone: 2 of 2 keys.");
+  assert.deepEqual([await value("rows/a"), await value("rows/e")], ["3", "2"]);
+
+  const chinese = await open("undo?p=rows/", { locale: "zh-CN" });
+  await chinese.getByRole("link", { name: "删除了 1 个键，修改了 3 个键，新增了 2 个键" }).click();
+  await chinese.getByRole("row", { name: "rows/d" }).waitFor();
+  await picture(chinese, "undo-rows-zh");
+});
+
+test("one revision of a loop can be undone", async () => {
+  await fill(14, (i) => [`loop/${i}`, "good"]);
+  const revisions = [];
+  for (let i = 0; i < 14; i++) revisions.push(Number((await put(`loop/${i}`, "bad")).header.revision));
+  const only = (i) => page.getByRole("link", { name: `Only revision ${revisions[i].toLocaleString("en-GB")}` });
+  const page = await open("undo?p=loop/");
+  await editing(page);
+  await page.getByText("Choose one of its 14 requests").click();
+  await only(12).click();
+  await row(page, "loop/12").waitFor();
+  await picture(page, "undo-loop");
+  await apply(page, "Undone: 1 of 1 key.");
+  await page.getByLabel("Or a time, or a revision").fill(String(revisions[0]));
+  await only(0).click();
+  await row(page, "loop/0").waitFor();
+  await apply(page, "Undone: 1 of 1 key.");
+  assert.deepEqual(await Promise.all([0, 1, 12, 13].map((i) => value(`loop/${i}`))), ["good", "bad", "good", "bad"]);
+});
+
+test("the undo of a Move brings the keys back to their old name", async () => {
+  await fill(130, (i) => [`live/${i}`, "x"]);
+  const page = await open("keys?p=live/");
+  await editing(page);
+  await press(page, "Actions for these keys");
+  await press(page, "Move to another prefix");
+  await page.getByLabel("New prefix").fill("oops/");
+  await confirm(page, "Move to another prefix");
+  await page.getByText("Moved: 130 of 130").waitFor();
+  const undo = await open("undo?p=oops/");
+  await editing(undo);
+  await undo.getByText(/only a part of a change.*live\//).waitFor();
+  await undo.getByText("No key is ticked.").waitFor();
+  await picture(undo, "undo-move");
+  await undo.getByRole("link", { name: "Preview both sides of the change" }).click();
+  await undo.getByText("130 keys to bring back. 130 keys to delete.").waitFor();
+  await apply(undo, "Undone: 260 of 260 keys.");
+  assert.deepEqual([await value("live/7"), await value("oops/7")], ["x", undefined]);
+});
+
+test("a deleted key with a TTL has a row, and an ended lease has none", async () => {
+  const ended = await newLease();
+  await put("ttl/deleted", "x", await newLease());
+  await put("ttl/ended", "x", ended);
+  await commit(deletionOf("ttl/deleted"));
+  await call("v3/lease/revoke", { ID: ended });
+  const page = await open("undo?p=ttl/");
+  await page.locator(".runs [aria-current]", { hasText: /1 key deleted.*ttl\/deleted.*had a lease/ }).waitFor();
+  assert.deepEqual(await titles(page), ["1 key deleted"]);
+  await editing(page);
+  await row(page, "its owner may have let it go").getByRole("checkbox").check();
+  await picture(page, "undo-ttl");
+  await apply(page, "Undone: 1 of 1 key.");
+  assert.equal(await value("ttl/deleted"), "x");
 });
 
 test("a key comes back with its lease, or not at all", async () => {

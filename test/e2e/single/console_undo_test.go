@@ -33,8 +33,9 @@ type undoResponse struct {
 	Message  string
 	Findings []string
 	Runs     []struct {
-		User string
-		Keys int
+		User      string
+		OtherUser bool `json:"other_user"`
+		Keys      int
 	}
 	Steps []struct {
 		Key          []byte
@@ -175,6 +176,7 @@ func TestConsoleUndoHasThePermissionsOfItsCaller(t *testing.T) {
 	last := p.ask(http.StatusOK, "runs", "app/", q).Runs[0]
 	require.Equal(t, 2, last.Keys)
 	require.Empty(t, last.User, "only root sees other users")
+	require.True(t, last.OtherUser)
 	require.Equal(t, []string{"app/fixed bring-back denied", "app/own bring-back"},
 		p.ask(http.StatusOK, "preview", "app/", q).decisions())
 	p.ask(http.StatusForbidden, "apply", "app/", q)

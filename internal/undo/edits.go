@@ -1,0 +1,186 @@
+package undo
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
+
+// This file lists the edits of a RunFinder. editgroups.go decides which requests are one edit.
+
+const (
+	maxParts = 10 // that an edit names
+	// Only the members know whether a key with a lease has expired, and each question goes to all.
+	maxLeasedQuestions = 50
+	maxLeasedEdits     = 3
+)
+
+// AnotherUser stands for a user whose name the caller may not see.
+const AnotherUser = "\x00"
+
+// Counts has the number of keys for each RunKind.
+type Counts [Creation + 1]int64
+
+// Edit is one deliberate change: a request, the parts of a large change, or a loop of a script.
+// A Run has one kind, and errs towards more requests. An Edit has all kinds, and errs towards less.
+type Edit struct {
+	Run
+	Counts Counts
+	Parts  []Part // its newest requests, the newest first
+	// Leased marks the deletion of keys of one lease. Their owner may have let them go.
+	Leased bool
+}
+
+// Part is one request of an Edit.
+type Part struct {
+	Revision int64
+	Prefix   string // that all its keys share
+	Counts   Counts
+}
+
+// OnlyDeletes reports whether an undo of the edit would only bring keys back.
+func (e Edit) OnlyDeletes() bool { return e.Counts[Deletion] == e.Keys }
+
+// MainKind returns the first kind that the edit has.
+func (e Edit) MainKind() RunKind {
+	return RunKind(max(0, slices.IndexFunc(e.Counts[:], func(keys int64) bool { return keys > 0 })))
+}
+
+// Offered returns the edit that an undo takes if the user has chosen none: the newest. Programs
+// release keys with a lease all the time, so such a deletion counts only if there is nothing else.
+func Offered(edits []Edit) (_ Edit, found bool) {
+	if len(edits) == 0 {
+		return Edit{}, false
+	}
+	return edits[max(0, slices.IndexFunc(edits, func(e Edit) bool { return !e.Leased }))], true
+}
+
+// Edits returns the newest edits first. Each kind has room for n, so that many new keys hide no
+// deletion. Call it after the last Add.
+func (f *RunFinder) Edits(n int) (edits []Edit) {
+	f.finish()
+	var byKind [Creation + 1][]requestGroup
+	for _, g := range groupEdits(f.plainRequests()) {
+		kind := slices.MinFunc(g.requests, func(a, b request) int { return int(a.kind - b.kind) }).kind
+		byKind[kind] = append(byKind[kind], g)
+	}
+	for kind, groups := range byKind {
+		groups = append(groups, f.group(objectRequests(f.requests[kind]))...)
+		groups = slices.DeleteFunc(groups, requestGroup.isUnwanted)
+		slices.SortFunc(groups, func(a, b requestGroup) int { return cmp.Compare(b.end(), a.end()) })
+		if f.Fold && len(groups) > n {
+			groups = foldRepeats(groups)
+		}
+		for _, g := range groups[:min(n, len(groups))] {
+			for _, part := range f.splitByAuthor(g, f.regroupEdit) {
+				edits = append(edits, f.editOf(part))
+			}
+		}
+	}
+	edits = append(edits, f.leasedEdits()...)
+	slices.SortFunc(edits, func(a, b Edit) int {
+		return cmp.Compare(endOf(b.Root != "", b.First, b.Last), endOf(a.Root != "", a.First, a.Last))
+	})
+	return edits
+}
+
+// endOf returns the revision at which a user has finished an edit. Kubernetes may go on with a
+// deletion long after that.
+func endOf(isObject bool, first, last int64) int64 {
+	if isObject {
+		return first
+	}
+	return last
+}
+
+func (g requestGroup) end() int64 {
+	return endOf(g.requests[0].root != "", g.requests[0].revision, g.last().revision)
+}
+
+// objectRequests returns those of Kubernetes. Their edits are runs: kubectl sends a request for
+// each object, and may wait between them.
+func objectRequests(all []request) (objects []request) {
+	for _, r := range all {
+		if r.root != "" {
+			objects = append(objects, r)
+		}
+	}
+	return objects
+}
+
+func (f *RunFinder) regroupEdit(requests []request) []requestGroup {
+	if requests[0].root != "" {
+		return f.group(requests)
+	}
+	return groupEdits(slices.Values(requests))
+}
+
+// plainRequests yields all other requests that people may have made, the oldest first.
+func (f *RunFinder) plainRequests() iter.Seq[request] {
+	return func(yield func(request) bool) {
+		for rest := f.requests; ; {
+			var next *[]request
+			for kind, list := range rest {
+				if len(list) > 0 && (next == nil || list[0].revision < (*next)[0].revision) {
+					next = &rest[kind]
+				}
+			}
+			if next == nil {
+				return
+			}
+			r := (*next)[0]
+			*next = (*next)[1:]
+			r.routine = f.isRoutine(r)
+			if r.root == "" && !r.isTraffic() && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// isRoutine reports whether a request looks like the work of a program: it deletes one task, or it
+// overwrites a key that was overwritten a moment ago.
+func (f *RunFinder) isRoutine(r request) bool {
+	if r.changes > 1 || r.kind != Overwrite {
+		return r.hasOneTask()
+	}
+	all := f.requests[Overwrite]
+	i, found := slices.BinarySearchFunc(all, r.oldest, func(r request, revision int64) int {
+		return cmp.Compare(r.revision, revision)
+	})
+	return found && all[i].changes == 1 && !f.apart(all[i], r)
+}
+
+// leasedEdits returns the newest deletions of keys with a lease that were no end of that lease.
+func (f *RunFinder) leasedEdits() (edits []Edit) {
+	for _, r := range slices.Backward(f.leased) {
+		if f.WasDeleted == nil || len(edits) == maxLeasedEdits {
+			break
+		}
+		if f.WasDeleted(r.revision, r.key) {
+			e := f.editOf(f.splitByAuthor(requestGroup{requests: []request{r}}, f.regroupEdit)[0])
+			e.Leased, e.Partial = true, false
+			edits = append(edits, e)
+		}
+	}
+	return edits
+}
+
+func (f *RunFinder) editOf(g requestGroup) Edit {
+	e := Edit{Run: f.runOf(g)}
+	e.Keys = 0
+	for _, r := range slices.Backward(g.requests) {
+		if r.changes == 1 { // joinUninstalls may have changed its kind
+			r.counts = Counts{}
+			r.counts[r.kind] = r.keys
+		}
+		for kind, keys := range r.counts {
+			e.Counts[kind] += keys
+			e.Keys += keys
+		}
+		if len(e.Parts) < maxParts {
+			e.Parts = append(e.Parts, Part{r.revision, r.key[:r.shared], r.counts})
+		}
+	}
+	return e
+}
