@@ -49,7 +49,7 @@ Start a server
 
 Undo and copy
   cairn history KEY      list the changes of a key; with --prefix, of all keys that begin with KEY
-  cairn undo PREFIX      take back the last deletion, after a preview. It also reads a snapshot, and works with etcd
+  cairn undo PREFIX      take back the last change, after a preview. It also reads a snapshot, and works with etcd
   cairn kube             get, history and undo for objects of Kubernetes, with the names of kubectl
   cairn dump PREFIX      write keys to standard output
   cairn load FILE        write the keys of such a file into the cluster

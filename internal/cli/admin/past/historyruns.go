@@ -42,7 +42,11 @@ func (h *history) describeRequest(revision int64, key string, deleted bool) *Rev
 }
 
 func (h *history) authorOf(revision int64, key string, deleted bool) string {
-	return h.describeRequest(revision, key, deleted).User
+	r := h.describeRequest(revision, key, deleted)
+	if r.OtherUser {
+		return undo.AnotherUser
+	}
+	return r.User
 }
 
 // advise offers the last runs. The command for the deletion is the last line.
@@ -115,10 +119,16 @@ func (h *history) offerLarger(run undo.Run, noun string) {
 }
 
 func (h *history) describeRun(run undo.Run) string {
+	return words.Counted(run.Keys, "key") + " " + h.describeRequests(run)
+}
+
+func (h *history) describeRequests(run undo.Run) string {
 	// The row of this request shows the recorded time, which is more exact than that of the change.
 	first := h.describeRequest(run.First, run.Key, run.Kind == undo.Deletion)
-	text := words.Counted(run.Keys, "key") + " in " + words.Counted(run.Requests, "request")
-	if run.User != "" {
+	text := "in " + words.Counted(run.Requests, "request")
+	if run.User == undo.AnotherUser {
+		text += " by another user"
+	} else if run.User != "" {
 		text += " by " + words.Shown(run.User)
 	}
 	text += fmt.Sprint(", from revision ", run.First)

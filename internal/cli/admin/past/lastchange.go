@@ -3,50 +3,110 @@ package past
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/undo"
 )
 
-// LastDeletion finds the deletion for which `cairn history` would offer an undo, and tells the user
-// about it. flags are for the commands that it prints.
-func (o *OldKeys) LastDeletion(
-	ctx context.Context, c *client.Client, flags string,
-) (undo.Run, error) {
+// Offer is the change that an undo takes if the user has named no moment.
+type Offer struct {
+	undo.Edit
+	// Ambiguous is set if the last run of deletions has other requests. The user may mean that one.
+	Ambiguous bool
+}
+
+// LastChange finds the change that the console would offer, too, and tells the user about it.
+// flags are for the commands that it prints.
+func (o *OldKeys) LastChange(ctx context.Context, c *client.Client, flags string) (Offer, error) {
 	h := &history{Session: o.Session, Selection: o.Selection, archive: o.Archive, kubernetes: true,
-		quiet: true, undoFlags: flags}
+		quiet: true, undoFlags: flags, describe: func(*Revision) {}}
 	h.sink = func(c Change) error {
 		if h.has(string(c.Kv.Key)) {
 			h.addToRuns(c)
 		}
 		return nil
 	}
-	found := func() bool { return h.runs.Runs(undo.Deletion, 1) != nil }
+	found := func() bool {
+		if h.runs.Edits(1) != nil {
+			return true
+		}
+		h.runs = undo.RunFinder{} // the next search begins earlier
+		return false
+	}
 	err := h.readCluster(ctx, c)
-	if err == nil && !found() && o.Archive.URL != "" {
-		h.gone, h.runs = nil, undo.RunFinder{}
+	if err == nil && o.Archive.URL != "" && !found() {
+		h.gone = nil
 		err = h.searchArchive(ctx, c, found)
 	}
 	if err != nil {
-		return undo.Run{}, err
-	}
-	if !found() {
-		return undo.Run{}, o.noDeletion(h)
+		return Offer{}, err
 	}
 
-	h.runs.SeesPuts, h.runs.Author = true, h.authorOf
-	run := h.runs.Runs(undo.Deletion, 1)[0]
-	h.offerLarger(run, "deletion")
-	h.Say("The last deletion: %s.", h.describeRun(run))
-	return run, nil
+	h.runs.SeesPuts, h.runs.Author, h.runs.WasDeleted = true, h.authorOf, h.wasDeleted
+	edits := h.runs.Edits(1)
+	edit, ok := undo.Offered(edits)
+	if !ok {
+		return Offer{}, o.noChange(h)
+	}
+	if newest := edits[0]; newest.First != edit.First {
+		h.Note("A newer deletion of keys with a lease, which their owner may have let go: %s.",
+			h.describeRun(newest.Run))
+		h.Note("To undo that one: %s", h.commandFor(newest.Run))
+	}
+	offer := Offer{Edit: edit, Ambiguous: h.offerDeletions(edit)}
+	if edit.OnlyDeletes() {
+		h.Say("The last deletion: %s.", h.describeRun(edit.Run))
+	} else {
+		h.Say("The last change: %s %s.", describeCounts(edit.Counts), h.describeRequests(edit.Run))
+	}
+	return offer, nil
 }
 
-func (o *OldKeys) noDeletion(h *history) error {
-	const others = "Keys with a lease do not count. For those, and for overwritten values, give " +
+func (h *history) wasDeleted(revision int64, key string) bool {
+	return h.describeRequest(revision, key, true).Ending == endings.Deleted
+}
+
+// offerDeletions names the runs of deletions that may be the mistake in the place of an edit. It
+// reports whether the last of them is another change than the edit.
+func (h *history) offerDeletions(edit undo.Edit) (differs bool) {
+	for _, run := range h.runs.Runs(undo.Deletion, 1) {
+		h.offerLarger(run, "deletion")
+		switch {
+		case run.Last < edit.First:
+			h.Note("An earlier deletion: %s.", h.describeRun(run))
+			h.Note("To undo that one: %s", h.commandFor(run))
+		case run.First != edit.First || run.Requests != edit.Requests:
+			h.Note("All deletions of these seconds: %s.", h.describeRun(run))
+			h.Note("To undo those: %s", h.commandFor(run))
+		default:
+			return false
+		}
+		return true
+	}
+	return false
+}
+
+func describeCounts(counts undo.Counts) string {
+	var parts []string
+	for kind, verb := range [...]string{
+		undo.Deletion: " deleted", undo.Overwrite: " changed", undo.Creation: " added",
+	} {
+		if counts[kind] > 0 {
+			parts = append(parts, words.Counted(counts[kind], "key")+verb)
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (o *OldKeys) noChange(h *history) error {
+	const others = "Locks, new tasks and keys with a lease do not count. For those, give " +
 		"--at rev:N, which `cairn history` finds"
 	if h.gone == nil {
-		return fmt.Errorf("found no deletion of %q. %s", o.Prefix, others)
+		return fmt.Errorf("found no change of %q. %s", o.Prefix, others)
 	}
-	return o.WithBackupAdvice(fmt.Errorf("found no deletion of %q after revision %d, and "+
+	return o.WithBackupAdvice(fmt.Errorf("found no change of %q after revision %d, and "+
 		"compaction has removed the history before it. %s", o.Prefix, h.gone.Oldest, others))
 }

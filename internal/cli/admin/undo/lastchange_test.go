@@ -16,10 +16,10 @@ import (
 
 func TestUndoWithoutAMomentTakesTheLastDeletion(t *testing.T) {
 	m := clitest.Start(t, commands)
-	m.Put(0, "a/1", "x", "a/2", "y", "a/3", "z", "b", "1")
 	_, stderr := m.Run(1, "", "undo a/")
-	require.Contains(t, stderr, `found no deletion of "a/"`)
+	require.Contains(t, stderr, `found no change of "a/"`)
 
+	m.Put(0, "a/1", "x", "a/2", "y", "a/3", "z", "b", "1")
 	m.OK("del a/1 a/3")
 	m.OK("del b")
 	lease := m.NewLease()
@@ -48,8 +48,69 @@ func TestUndoWithoutAMomentLeavesWhatAProgramHasReleased(t *testing.T) {
 	m.Put(m.NewLease(), "a/claim", "")
 	m.OK("del a/setting")
 	m.OK("del a/claim")
-	m.OK("undo a/ --yes")
+	require.Contains(t, m.OK("undo a/ --yes"), "A newer deletion of keys with a lease")
 	require.Equal(t, map[string]string{"a/setting": "x"}, m.All())
+}
+
+func TestUndoWithoutAMomentOffersTheNewestChange(t *testing.T) {
+	for want, change := range map[string][]client.Op{
+		"1 key changed": {client.OpPut("a/pool", "100")},
+		"1 key added":   {client.OpPut("a/new", "x")},
+		"1 key deleted, 1 key changed, 2 keys added": {client.OpPut("a/pool", "100"),
+			client.OpPut("a/x", ""), client.OpPut("a/y", ""), client.OpDelete("a/size")},
+	} {
+		t.Run(want, func(t *testing.T) {
+			m := clitest.Start(t, commands)
+			m.Put(0, "a/password", "old", "a/pool", "10", "a/size", "1")
+			m.OK("del a/password")
+			before := m.All()
+			commit(m, change...)
+			after := m.All()
+
+			m.Run(1, "", "undo a/ --yes")
+			require.Equal(t, after, m.All(), "a script that wants the deletion gets no other undo")
+			preview, _ := m.Run(0, "", "undo a/")
+			require.Contains(t, preview, "The last change: "+want+" in 1 request, from revision 4")
+			require.NotContains(t, preview, "a/password")
+			m.OK(undoIn(t, preview))
+			require.Equal(t, before, m.All())
+		})
+	}
+}
+
+func TestTheDeletionBeforeTheNewestChangeHasItsCommand(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a/color", "blue", "a/size", "10")
+	m.OK("del a/ --prefix")
+	m.Put(0, "a/color", "green")
+	_, stderr := m.Run(1, "", "undo a/ --yes")
+	earlier := regexp.MustCompile(`To undo that one: cairn (.*)`).FindStringSubmatch(stderr)
+	require.NotNil(t, earlier, stderr)
+	m.OK(earlier[1] + " --yes")
+	require.Equal(t, map[string]string{"a/color": "green", "a/size": "10"}, m.All())
+}
+
+func TestUndoWithoutAMomentDoesNotTakeAPartOfTheLastDeletion(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a/1", "x", "b/1", "y")
+	want := m.All()
+	m.OK("del a/1")
+	m.OK("del b/1")
+	_, stderr := m.Run(1, "", "undo '' --yes")
+	require.Empty(t, m.All())
+	for _, line := range regexp.MustCompile(`(?m): cairn (.*)`).FindAllStringSubmatch(stderr, -1) {
+		m.OK(line[1] + " --yes")
+	}
+	require.Equal(t, want, m.All())
+}
+
+func TestTheDeletionOfAKeyWithATTLIsFound(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(m.NewLease(), "a/token", "t")
+	m.OK("del a/token")
+	require.Contains(t, m.OK("undo a/"), "The last deletion: 1 key in 1 request, from revision 3")
+	m.OK("undo a/token --exact --yes")
+	require.Equal(t, map[string]string{"a/token": "t"}, m.All())
 }
 
 func TestUndoWithoutAMomentDeletesAndResetsNothing(t *testing.T) {

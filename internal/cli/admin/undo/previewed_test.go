@@ -112,7 +112,8 @@ func TestLeasedKeysOfSeveralOwnersComeBack(t *testing.T) {
 	delete(want, "s/again")
 
 	require.Contains(t, m.OK("undo s/ --include s/0* --at "+at), "1 key to bring back")
-	m.OK(undoIn(t, m.OK("undo s/")))
+	preview, _ := m.Run(0, "", "undo s/")
+	m.OK(undoIn(t, preview))
 	require.Equal(t, want, m.All())
 
 	m.OK("del s/ --prefix")

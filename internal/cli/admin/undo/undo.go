@@ -35,6 +35,7 @@ type undo struct {
 	moments       layout.Repeated // the values of --at
 	ats           []archive.At    // those of `cairn kube undo`, parsed
 	foundMoment   bool            // the user has named none, so a later run may find another
+	ambiguous     bool            // see past.Offer
 	ofObjects     bool            // it is `cairn kube undo`, whose preview has whole objects
 	previewLine   string          // a new preview of the same moment, which shows what is missing
 	pause         bool
@@ -83,8 +84,9 @@ func Command(a *frame.Session) *cobra.Command {
 		Use:   "undo PREFIX [--at MOMENT]",
 		Short: "Brings back the keys that a prefix had at an earlier moment",
 		Long: `Brings back the keys that a prefix had at an earlier moment. Without --yes it only
-shows the changes: + comes back, ~ is reset, - is deleted. Without --at, it takes back
-the last deletion there. "cairn history" finds other moments.
+shows the changes: + comes back, ~ is reset, - is deleted. Without --at, it offers
+the last change there, and --yes does it only if that is a deletion. "cairn history"
+finds other moments.
 The old keys come from the archive, or else from the cluster's own history.
 With --backup they come from that file, by default from its last revision. The file and
 the cluster can be those of cairn or of etcd.
@@ -126,7 +128,7 @@ out the objects that would destroy data or break the cluster, and names them.`,
 			case u.Exact && (prefix || u.Prefix == ""):
 				return frame.BadArgs("--exact needs one key, and no --prefix")
 			case u.moments == nil && !u.resetChanged && !u.deleteCreated:
-				return a.WithCluster(cmd, frame.TextOnly, u.runOnLastDeletion)
+				return a.WithCluster(cmd, frame.TextOnly, u.runOnLastChange)
 			case u.moments.String() == "":
 				return frame.BadArgs("give --at rev:N, a moment before the mistake. " +
 					"`cairn history PREFIX --prefix` finds the revision. Or give --backup FILE")
@@ -246,6 +248,10 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		return err
 	}
 	u.summarize(u.plan.Compared)
+	if u.plan.Writes.Count == 0 && u.yes && u.ambiguous {
+		return errors.New("the last change has nothing to bring back. Nothing was written. " +
+			"For another deletion, run the command that is printed above")
+	}
 	if u.plan.Writes.Count == 0 {
 		return u.incomplete()
 	}

@@ -121,7 +121,7 @@ func TestRefusalsNameTheNextStepAndWriteNothing(t *testing.T) {
 		want string
 	}{
 		{"undo a/ --changed", 128, "give --at rev:N"},
-		{"undo a/x", 1, `found no deletion of "a/x" after revision 2`},
+		{"undo a/x", 1, `found no change of "a/x" after revision 2`},
 		{"undo a/ --at 2", 128, "rev:N"},
 		{"undo a/ --at latest", 128, "without --archive"},
 		{"undo a/ --at 10h", 1, "knows times only since"},
