@@ -19,7 +19,7 @@ const views = {
   value: ["keys?p=app/&k=app/checkout/config", ".value", /"timeout": 45/],
   history: ["keys?p=app/&k=app/checkout/config&tab=history", "tr", /root.*"timeout": 30, → "timeout": 45,/],
   list: ["keys?view=list", ".row", /app\/billing\/config3\d\d B/],
-  undo: ["undo?p=app/checkout/", "tr", /app\/checkout\/config.*"timeout": 45, → "timeout": \d+/],
+  undo: ["undo?p=app/checkout/config", "tr", /app\/checkout\/config.*"timeout": 45, → "timeout": \d+/],
   prefixes: ["prefixes", "tr", /registry\/events\/.*\d+ kB.*root/],
   watchers: ["live/watchers", "tr", /registry\/pods\/\*root127\.0\.0\.1:\d+m3/],
   leases: ["live/leases", "tr", /(min|h).*root.*locks\/build/],
