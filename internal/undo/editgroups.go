@@ -74,7 +74,8 @@ func (r request) isTraffic() bool {
 func groupEdits(requests iter.Seq[request]) (groups []requestGroup) {
 	var open []int // indexes of groups, the one with the newest request last
 	for r := range requests {
-		for len(open) > maxOpenRuns || (len(open) > 0 && pauses(groups[open[0]].last().time, r.time)) {
+		open = open[max(0, len(open)-maxOpenRuns):]
+		for len(open) > 0 && pauses(groups[open[0]].last().time, r.time) {
 			open = open[1:]
 		}
 		chosen := len(groups)

@@ -61,13 +61,18 @@ func (f *RunFinder) Edits(n int) (edits []Edit) {
 	f.finish()
 	var byKind [Creation + 1][]requestGroup
 	for _, g := range groupEdits(f.plainRequests()) {
-		kind := slices.MinFunc(g.requests, func(a, b request) int { return int(a.kind - b.kind) }).kind
+		kind := Creation
+		for _, r := range g.requests {
+			kind = min(kind, r.kind)
+		}
 		byKind[kind] = append(byKind[kind], g)
 	}
 	for kind, groups := range byKind {
 		groups = append(groups, f.group(objectRequests(f.requests[kind]))...)
 		groups = slices.DeleteFunc(groups, requestGroup.isUnwanted)
-		slices.SortFunc(groups, func(a, b requestGroup) int { return cmp.Compare(b.end(), a.end()) })
+		slices.SortFunc(groups, func(a, b requestGroup) int {
+			return cmp.Compare(b.end(), a.end())
+		})
 		if f.Fold && len(groups) > n {
 			groups = foldRepeats(groups)
 		}
@@ -78,9 +83,8 @@ func (f *RunFinder) Edits(n int) (edits []Edit) {
 		}
 	}
 	edits = append(edits, f.leasedEdits()...)
-	slices.SortFunc(edits, func(a, b Edit) int {
-		return cmp.Compare(endOf(b.Root != "", b.First, b.Last), endOf(a.Root != "", a.First, a.Last))
-	})
+	end := func(e Edit) int64 { return endOf(e.Root != "", e.First, e.Last) }
+	slices.SortFunc(edits, func(a, b Edit) int { return cmp.Compare(end(b), end(a)) })
 	return edits
 }
 

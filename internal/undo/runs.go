@@ -120,7 +120,7 @@ type RunFinder struct {
 	Fold bool
 	// Author, if set, finds users that the changes lack. Runs asks it only about its result.
 	Author func(revision int64, key string, deleted bool) string
-	// WasDeleted, if set, reports whether a request has deleted a key, and not the end of its lease.
+	// WasDeleted, if set, tells the deletion of a key from the end of its lease.
 	WasDeleted func(revision int64, key string) bool
 	// Wants, if set, selects the runs that have at least one such change. They stay whole.
 	Wants func(key string, v intent.Verdict) bool
