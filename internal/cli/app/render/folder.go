@@ -13,6 +13,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
@@ -69,11 +70,11 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 	if err := f.claim(root); err != nil {
 		return 0, []error{err}
 	}
-	group := keyGroup{Range: follow.Prefix(f.prefix), all: all, used: kvs}
+	group := loss.Group{Range: follow.Prefix(f.prefix), All: all, Used: kvs}
 	if err := f.refuseLoss(ctx, keys, root, group); err != nil {
 		return 0, []error{fmt.Errorf("%s stays as it is: %w", words.Shown(f.dir), err)}
 	}
-	f.origin.accept([]keyGroup{group}, keys.follower.Position())
+	f.origin.accept([]loss.Group{group}, keys.follower.Position())
 	files, refused := filesOf(f.prefix, kvs, f.lock.ignoresCase(root))
 	var problems []error
 	for _, r := range refused {
@@ -128,7 +129,7 @@ func (f *folder) claim(root *os.Root) (err error) {
 	// An earlier release has left only the record.
 	for _, path := range slices.Sorted(maps.Keys(f.record.sums)) {
 		if f.record.sums[path] != folderMark {
-			f.origin.keys = append(f.origin.keys, originKey{name: f.prefix + path})
+			f.origin.keys = append(f.origin.keys, loss.Key{Name: f.prefix + path})
 		}
 	}
 	return nil
@@ -141,9 +142,9 @@ func (f *folder) isNew() bool {
 }
 
 // refuseLoss fails if keys have vanished whose files are still there.
-func (f *folder) refuseLoss(ctx context.Context, keys *keyCopy, root *os.Root, g keyGroup) error {
+func (f *folder) refuseLoss(ctx context.Context, keys *keyCopy, root *os.Root, g loss.Group) error {
 	f.origin.forget(keys.deleted)
-	names, err := f.origin.vanished(ctx, keys, []keyGroup{g})
+	names, err := f.origin.vanished(ctx, keys, []loss.Group{g})
 	if err != nil {
 		return err
 	}

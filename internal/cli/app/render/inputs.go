@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/render/confd"
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
@@ -120,19 +121,19 @@ func (in *inputs) changed(ctx context.Context) bool {
 }
 
 // groups returns what the template has read. Of a service, it has used only the instances.
-func (in *inputs) groups() (groups []keyGroup) {
+func (in *inputs) groups() (groups []loss.Group) {
 	for q, a := range in.reads {
 		root, below := q.ranges()
-		g := keyGroup{Range: below, all: below.Of(a.kvs), used: below.Of(a.kvs)}
+		g := loss.Group{Range: below, All: below.Of(a.kvs), Used: below.Of(a.kvs)}
 		if !q.withRoot {
-			g.used = slices.DeleteFunc(slices.Clone(g.all), func(kv *client.KeyValue) bool {
+			g.Used = slices.DeleteFunc(slices.Clone(g.All), func(kv *client.KeyValue) bool {
 				return !confd.IsInstance(kv, q.key)
 			})
 		}
 		groups = append(groups, g)
 		if q.withRoot && !a.rootDenied {
 			kvs := root.Of(a.kvs)
-			groups = append(groups, keyGroup{Range: root, all: kvs, used: kvs})
+			groups = append(groups, loss.Group{Range: root, All: kvs, Used: kvs})
 		}
 	}
 	return groups

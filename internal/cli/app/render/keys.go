@@ -117,18 +117,3 @@ func (k *keyCopy) drop(unwanted func(*part) bool) {
 	}
 	k.behind = k.behind && following // the next range is read at the current revision
 }
-
-// creationsAt returns the keys of a range at an old revision, each with that of its creation.
-func (k *keyCopy) creationsAt(
-	ctx context.Context, r follow.Range, revision int64,
-) (map[string]int64, error) {
-	created := map[string]int64{}
-	old := k.client.Range(ctx, r.From, r.To, client.WithRev(revision), client.WithKeysOnly())
-	for kv, err := range old {
-		if err != nil {
-			return nil, err
-		}
-		created[string(kv.Key)] = kv.CreateRevision
-	}
-	return created, nil
-}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 	"github.com/cairn-kv/cairn/test/clitest"
 )
@@ -254,7 +255,8 @@ func TestTheOriginOfVersion1(t *testing.T) {
 	at, keys, ok := parseOrigin(originOfVersion1)
 	require.True(t, ok)
 	require.Equal(t, follow.Position{Cluster: 0xcdf818194e3a8c32, Revision: 7}, at)
-	require.Equal(t, []originKey{{"app/a b\n", 2, false}, {"app/\xff", 5, true}}, keys)
+	require.Equal(t, []loss.Key{{Name: "app/a b\n", Created: 2},
+		{Name: "app/\xff", Created: 5, Leased: true}}, keys)
 	require.Equal(t, originOfVersion1, string(formatOrigin(at, keys)))
 
 	const name = ".cairn-render-keys-b18da5d8d86f5f97"

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,11 +12,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 // originHeader is the first line of an origin, with the version of its format. The second line is
@@ -25,15 +25,6 @@ const (
 	originHeader = "cairn render keys 1\n"
 	positionLine = "cluster %x revision %d\n"
 )
-
-// originKey is a key from which a file was made.
-type originKey struct {
-	name    string
-	created int64 // 0 if it is not known
-	leased  bool
-}
-
-func byName(a, b originKey) int { return strings.Compare(a.name, b.name) }
 
 // origin lists the keys from which a file of a template, or a folder, was made. It lies beside the
 // files, so that the next run also notices if keys have vanished.
@@ -45,7 +36,7 @@ type origin struct {
 
 	exists  bool
 	at      follow.Position // at which all keys existed
-	keys    []originKey     // sorted
+	keys    []loss.Key      // sorted
 	savedAt follow.Position
 	changed bool // the file has other keys
 	warned  bool
@@ -82,7 +73,7 @@ func loadOrigin(d disk, top, dir, tag string) (*origin, error) {
 	return o, nil
 }
 
-func parseOrigin(text string) (at follow.Position, keys []originKey, ok bool) {
+func parseOrigin(text string) (at follow.Position, keys []loss.Key, ok bool) {
 	text, ok = strings.CutPrefix(text, originHeader)
 	position, lines, _ := strings.Cut(text, "\n")
 	if _, err := fmt.Sscanf(position+"\n", positionLine, &at.Cluster, &at.Revision); err != nil {
@@ -91,22 +82,22 @@ func parseOrigin(text string) (at follow.Position, keys []originKey, ok bool) {
 	for line := range strings.Lines(lines) {
 		created, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		leased, quoted, _ := strings.Cut(rest, " ")
-		var key originKey
+		var key loss.Key
 		var errs [3]error
-		key.created, errs[0] = strconv.ParseInt(created, 10, 64)
-		key.leased, errs[1] = strconv.ParseBool(leased)
-		key.name, errs[2] = strconv.Unquote(quoted)
+		key.Created, errs[0] = strconv.ParseInt(created, 10, 64)
+		key.Leased, errs[1] = strconv.ParseBool(leased)
+		key.Name, errs[2] = strconv.Unquote(quoted)
 		ok = ok && errors.Join(errs[:]...) == nil
 		keys = append(keys, key)
 	}
-	return at, keys, ok && slices.IsSortedFunc(keys, byName)
+	return at, keys, ok && slices.IsSortedFunc(keys, loss.ByName)
 }
 
-func formatOrigin(at follow.Position, keys []originKey) []byte {
+func formatOrigin(at follow.Position, keys []loss.Key) []byte {
 	text := bytes.NewBufferString(originHeader)
 	fmt.Fprintf(text, positionLine, at.Cluster, at.Revision)
 	for _, key := range keys {
-		fmt.Fprintf(text, "%d %t %q\n", key.created, key.leased, key.name)
+		fmt.Fprintf(text, "%d %t %q\n", key.Created, key.Leased, key.Name)
 	}
 	return text.Bytes()
 }
@@ -114,35 +105,37 @@ func formatOrigin(at follow.Position, keys []originKey) []byte {
 // forget takes out the keys whose deletion this run has seen.
 func (o *origin) forget(deleted map[string]bool) {
 	before := len(o.keys)
-	o.keys = slices.DeleteFunc(o.keys, func(key originKey) bool { return deleted[key.name] })
+	o.keys = slices.DeleteFunc(o.keys, func(key loss.Key) bool { return deleted[key.Name] })
 	o.changed = o.changed || len(o.keys) != before
 }
 
 // accept notes the keys from which the files are made from now on.
-func (o *origin) accept(groups []keyGroup, at follow.Position) {
-	keys := make([]originKey, 0, len(o.keys))
-	for _, g := range groups {
-		for _, kv := range g.used {
-			if !comesAndGoes(kv) {
-				keys = append(keys, originKey{string(kv.Key), kv.CreateRevision, kv.Lease != 0})
-			}
-		}
-	}
-	slices.SortFunc(keys, byName)
-	keys = slices.Compact(keys)
+func (o *origin) accept(groups []loss.Group, at follow.Position) {
+	keys := loss.KeysOf(groups)
 	o.changed = o.changed || !o.exists || !slices.Equal(keys, o.keys)
 	o.exists, o.at, o.keys = true, at, keys
 	o.takeConfirmation() // one that was not needed must not confirm a later loss
 }
 
-// comesAndGoes reports whether nobody would write a key again after its loss. A template reads such
-// keys if they share a prefix with its settings, and must not wait for them.
-func comesAndGoes(kv *client.KeyValue) bool {
-	switch keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease) {
-	case keylayout.RoleLock, keylayout.RoleTask, keylayout.RoleClaim, keylayout.RoleRecord:
-		return true
+// vanished returns the sorted names of the keys that are gone without a proof of their deletion.
+func (o *origin) vanished(
+	ctx context.Context, keys *keyCopy, groups []loss.Group,
+) ([]string, error) {
+	return loss.Origin{At: o.at, Keys: o.keys}.Vanished(groups, keys.follower.Position(),
+		loss.HistoryOf(ctx, keys.client))
+}
+
+// refuseLoss returns the error for keys that have vanished, unless a person has confirmed that.
+func (o *origin) refuseLoss(names []string) error {
+	if len(names) == 0 || o.takeConfirmation() {
+		return nil
 	}
-	return false
+	return fmt.Errorf("%s. %s", loss.Describe(names), o.nextSteps())
+}
+
+func (o *origin) nextSteps() string {
+	return "Write the keys, or confirm that they are gone:\n  " + createCommand +
+		words.LocalShell.Path(o.shown)
 }
 
 // takeConfirmation reports whether a person has confirmed a loss. That counts once.

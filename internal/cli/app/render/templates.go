@@ -13,6 +13,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/durable"
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/render/confd"
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
@@ -97,7 +98,7 @@ func (t *templates) updateFile(ctx context.Context, f *templateFile, keys *keyCo
 	}
 	groups := f.inputs.groups()
 	noKeys := len(groups) > 0 &&
-		!slices.ContainsFunc(groups, func(g keyGroup) bool { return len(g.used) > 0 })
+		!slices.ContainsFunc(groups, func(g loss.Group) bool { return len(g.Used) > 0 })
 	if first && noKeys && len(f.Keys) > 0 && len(f.origin.keys) == 0 {
 		t.app.Note("Warning: %s finds no key at or below %s. The keys of confd begin with a slash. "+
 			"Keys of the v2 API need 'cairn migrate-v2'.", words.Shown(f.Path),
@@ -141,7 +142,7 @@ func (t *templates) warn(f *templateFile, warnings []string) {
 }
 
 func (f *templateFile) refuseLoss(
-	ctx context.Context, keys *keyCopy, groups []keyGroup, noKeys bool,
+	ctx context.Context, keys *keyCopy, groups []loss.Group, noKeys bool,
 ) error {
 	// confd or an earlier release has made the file, so its keys are not known.
 	if !f.origin.exists && noKeys && !f.origin.takeConfirmation() {
