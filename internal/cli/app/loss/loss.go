@@ -3,7 +3,7 @@
 // a variable. Three things prove one:
 //
 //   - The follower has seen it. Then the caller takes the key out of its Origin.
-//   - The history of this cluster has the key, at the revision of the origin.
+//   - The history of this cluster has the key, at the revision of the origin or later.
 //   - That revision is compacted, but a key of the origin is left that is not older. So a backup
 //     from which the cluster may come had both.
 package loss
@@ -36,7 +36,21 @@ func ByName(a, b Key) int { return strings.Compare(a.Name, b.Name) }
 type Origin struct {
 	At   follow.Position // at which all keys existed
 	Keys []Key           // sorted
+	// TrustsRevision adds a fourth proof, for a compacted history: any key of the origin is left, so
+	// the cluster was not emptied, and its revision has neither gone back nor leapt, so it was not
+	// restored. That misses a restore with a small raise, which leads to a whole earlier state.
+	TrustsRevision bool
 }
+
+const (
+	// minRaised is the raise that etcd's manual advises. "cairn restore" goes far beyond it.
+	minRaised = 1_000_000_000
+	// minLeap is what the clock adds to the revision of "cairn restore" in ten seconds.
+	minLeap = 1_000_000
+)
+
+// mayBeRaised reports whether a restore may have raised the revision from one to the other.
+func mayBeRaised(from, to int64) bool { return to >= minRaised && to-from >= minLeap }
 
 // KeysOf returns the keys for the Origin of what is made from some groups.
 func KeysOf(groups []Group) (keys []Key) {
@@ -149,13 +163,14 @@ func (o Origin) Vanished(groups []Group, now follow.Position, past History) ([]s
 			return nil, fmt.Errorf("find out why the key %q is gone: %w", gone[0].Name, err)
 		}
 		hidden := compacted && o.At.Cluster == now.Cluster
+		steady := o.TrustsRevision && newestLeft > 0 && !mayBeRaised(o.At.Revision, now.Revision)
 		leasesLive := groups[i].hasLeased()
 		for _, key := range gone {
 			switch {
 			case key.Created == 0:
 			case created[key.Name] == key.Created:
 				continue
-			case hidden && key.Created <= newestLeft:
+			case hidden && (steady || key.Created <= newestLeft):
 				continue
 			case hidden && key.Leased && leasesLive: // keys with a TTL come and go between two runs
 				continue

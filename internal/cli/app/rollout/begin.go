@@ -43,6 +43,10 @@ func (in *Instance) begin() {
 		in.fallbacks = in.cfg.Copy
 		in.excused = in.cfg.Service
 		in.start(in.fallbacks.Known[0])
+	case in.newest.LacksKeys() && len(in.cfg.Copy.Known) > 0:
+		// The records and the history come from the cluster that has lost the keys.
+		in.fallbacks = in.cfg.Copy
+		in.beginWith(false)
 	case in.others != nil:
 		in.beginBesideOthers()
 	case !in.cfg.Service || in.store.readDenied != nil:

@@ -21,4 +21,6 @@
 //	turn.go     decides whether the instance takes newer settings now
 //	steer.go    lists, withdraws, stops and starts
 //	publish.go  writes the instance's record
+//
+// A Guard (guard.go) checks the settings before they become an event.
 package rollout

@@ -18,6 +18,7 @@ const (
 	startsWithNewest
 	acceptsAnySize
 	sickHoldsTheTurn
+	takesALossForAChange
 )
 
 // seen returns the roster that an instance gets.
@@ -51,6 +52,7 @@ func TestTheSimulationFindsPlantedDefects(t *testing.T) {
 		"a start takes the newest":  {startsWithNewest, unrestWhileHalted, "has reached"},
 		"any size is accepted":      {acceptsAnySize, badSettings, "settings that cannot start"},
 		"a sick one holds the turn": {sickHoldsTheTurn, sickAndDrained, "has not reached all"},
+		"a loss is a change":        {takesALossForAChange, partialRefill, "a loss has cost"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(3) {

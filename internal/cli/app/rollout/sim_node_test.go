@@ -21,6 +21,7 @@ type node struct {
 	sick, cutOff, drained bool
 	offUntil              time.Time
 	disk                  Fallbacks
+	diskCluster           uint64
 	starts, processes     int
 	// helpless says that its process has begun where no good settings were to be had.
 	helpless bool
@@ -42,6 +43,8 @@ type process struct {
 	reported  string
 	leftAt    time.Time
 
+	guard                  *Guard
+	seenEvents             int
 	seenChanges, seenLists int
 	seenRoster             *roster.Roster
 }
@@ -100,8 +103,9 @@ func (n *node) boot() {
 	if !w.solo {
 		cfg.ShutdownDelay = shutdownDelay
 	}
+	n.guard, n.seenEvents = NewGuard(n.disk, n.diskCluster), len(w.events)
 	if n.connected() {
-		cfg.Newest = n.newest()
+		cfg.Newest = n.read()
 	} else if len(n.disk.Known) == 0 {
 		return
 	}
@@ -110,7 +114,7 @@ func (n *node) boot() {
 	}
 	n.processes++
 	cfg.Process = fmt.Sprint(n.processes)
-	n.process = process{in: New(cfg), seenLists: -1}
+	n.process = process{in: New(cfg), seenLists: -1, guard: n.guard, seenEvents: n.seenEvents}
 	n.step(Tick{})
 }
 
@@ -187,7 +191,7 @@ func (n *node) talkToStore() {
 	// The two watches lag, each by its own time.
 	if n.seenChanges != w.changes && w.rand.IntN(2) == 0 {
 		n.seenChanges = w.changes
-		n.step(SettingsRead{n.newest()})
+		n.step(SettingsRead{n.read()})
 	}
 	if !w.solo && n.in != nil && n.seenRoster != w.roster() && w.rand.IntN(2) == 0 {
 		e := RosterRead{n.seen(w.roster()), n.address, n.seenLists != w.lists}

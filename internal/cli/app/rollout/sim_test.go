@@ -338,6 +338,8 @@ func TestNights(t *testing.T) {
 		"unrest while halted": unrestWhileHalted, "sick and drained": sickAndDrained,
 		"a canary": canary, "a new password": newPassword, "outages": outages,
 		"deadly for the machine": deadlyForTheMachine, "a power cut": powerCut, "a deploy": deploy,
+		"a partial refill": partialRefill, "an older backup": olderBackup,
+		"hidden deletions": hiddenDeletions,
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(6) {
@@ -445,7 +447,7 @@ func randomNight(w *world) {
 	backup := w.clone()
 	for range 30 {
 		n := w.nodes[w.rand.IntN(len(w.nodes))]
-		switch w.rand.IntN(16) {
+		switch w.rand.IntN(18) {
 		case 0, 1, 2:
 			w.put(n.prefixes[w.rand.IntN(len(n.prefixes))], kinds[w.rand.IntN(len(kinds))])
 		case 3: // an undo
@@ -478,6 +480,11 @@ func randomNight(w *world) {
 			if !n.checkAt.IsZero() {
 				n.exitProgram()
 			}
+		case 16:
+			w.empty()
+			w.put(shared, good)
+		case 17:
+			w.confirm(n.prefixes...)
 		}
 		w.run(time.Duration(w.rand.IntN(150)) * tick)
 	}
@@ -502,6 +509,11 @@ func randomNight(w *world) {
 		}
 	}
 	w.run(3 * time.Minute) // an instance that had no good settings may crash a few more times
+	for _, n := range w.nodes {
+		if n.in != nil && n.in.newest.LacksKeys() && w.lists > 0 {
+			w.confirm(n.prefixes...)
+		}
+	}
 	w.reachesAll()
 }
 

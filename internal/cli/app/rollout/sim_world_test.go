@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 	"github.com/cairn-kv/cairn/internal/wire/roster"
 )
 
@@ -69,12 +70,14 @@ type world struct {
 	plant defect // see sim_defects_test.go
 
 	data
-	down     bool
-	lists    int   // grows when the followers have to list the keys again
-	changes  int   // of the settings
-	recorded int64 // the revision of the last change of a record
-	reader   roster.Reader
-	cached   *roster.Roster
+	events     []follow.Change // of the settings, in all histories
+	lostEvents int             // those before this one are in no history any more
+	down       bool
+	lists      int   // grows when the followers have to list the keys again
+	changes    int   // of the settings
+	recorded   int64 // the revision of the last change of a record
+	reader     roster.Reader
+	cached     *roster.Roster
 
 	leaseLost bool
 	password  string // if set, only settings that end with it work
@@ -116,8 +119,19 @@ func (w *world) put(prefix, kind string) string {
 func (w *world) write(prefix, value string) {
 	w.revision++
 	w.changes++
-	w.history[prefix] = append(w.history[prefix], &mvccpb.KeyValue{Key: []byte(prefix + "mode"),
-		Value: []byte(value), ModRevision: w.revision})
+	change := follow.Change{KV: &mvccpb.KeyValue{Key: []byte(prefix + "mode"),
+		Value: []byte(value), ModRevision: w.revision, CreateRevision: w.revision}}
+	old := w.keysAt(prefix, w.revision)
+	if old != nil {
+		change.KV.CreateRevision = old[0].CreateRevision
+	}
+	if value == "" {
+		change.Kind = follow.Deleted
+	}
+	if value != "" || old != nil {
+		w.events = append(w.events, change)
+	}
+	w.history[prefix] = append(w.history[prefix], change.KV)
 	w.note("revision %d: %s is %q", w.revision, prefix, value)
 }
 
@@ -148,6 +162,9 @@ func (w *world) settingsOf(
 	}
 	if strings.HasPrefix(s.Effect, tooLarge) && w.plant != acceptsAnySize {
 		s.Refusal = errors.New("the variables are too large")
+	}
+	if len(s.Keys[0]) == 0 {
+		s.Refusal = errors.New("the first prefix has no key")
 	}
 	return s
 }
@@ -237,11 +254,12 @@ func (w *world) restore(backup data, raised bool) {
 		w.reader.Put([]byte(key), []byte(value))
 	}
 	if raised {
-		w.revision = reached + 1000
+		w.revision = max(reached, w.revision) + 1_000_000_000
 		w.compacted = w.revision
 	}
 	w.recorded = w.revision
 	w.lists++
+	w.lostEvents = len(w.events)
 	w.changes++
 	w.extendLeases()
 }

@@ -17,7 +17,8 @@ const (
 
 func (e SettingsRead) happen(in *Instance) {
 	old, s := in.newest, e.Settings
-	if old != nil && old.Stamp.Same(s.Stamp) && old.Effect == s.Effect {
+	if old != nil && old.Stamp.Same(s.Stamp) && old.Effect == s.Effect &&
+		fmt.Sprint(old.Refusal) == fmt.Sprint(s.Refusal) { // a confirmation changes only that
 		return
 	}
 	in.newest = s

@@ -71,6 +71,8 @@ type storedKey struct {
 	Key      []byte `json:"key"`
 	Value    []byte `json:"value"`
 	Revision int64  `json:"revision"`
+	Created  int64  `json:"created,omitzero"`
+	Lease    int64  `json:"lease,string,omitzero"`
 }
 
 // Of returns the file of an owner. getenv reads the user's variables.
@@ -138,8 +140,8 @@ func decode(content []byte, s source.Source) (Copy, error) {
 		keys := make([][]*mvccpb.KeyValue, len(one.Keys))
 		for i, layer := range one.Keys {
 			for _, k := range layer {
-				keys[i] = append(keys[i],
-					&mvccpb.KeyValue{Key: k.Key, Value: k.Value, ModRevision: k.Revision})
+				keys[i] = append(keys[i], &mvccpb.KeyValue{Key: k.Key, Value: k.Value,
+					ModRevision: k.Revision, CreateRevision: k.Created, Lease: k.Lease})
 			}
 		}
 		settings := s.Settings(one.Revision, keys)
@@ -162,7 +164,8 @@ func encode(c Copy, prefixes []string) []byte {
 		for _, layer := range settings.Keys {
 			keys := []storedKey{}
 			for _, kv := range layer {
-				keys = append(keys, storedKey{kv.Key, kv.Value, kv.ModRevision})
+				keys = append(keys, storedKey{kv.Key, kv.Value, kv.ModRevision,
+					kv.CreateRevision, kv.Lease})
 			}
 			one.Keys = append(one.Keys, keys)
 		}

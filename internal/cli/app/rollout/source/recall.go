@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
 	"github.com/cairn-kv/cairn/internal/wire/roster"
 )
@@ -45,7 +46,7 @@ func recallLayer(
 ) ([]*mvccpb.KeyValue, error) {
 	keys, err := readAt(ctx, c, l.Prefix, revision)
 	if errors.Is(err, rpctypes.ErrCompacted) {
-		if revision, err = oldestRevision(ctx, c, l.Prefix, revision); err == nil {
+		if revision, err = loss.OldestRevision(ctx, c, l.Prefix, revision); err == nil {
 			keys, err = readAt(ctx, c, l.Prefix, revision)
 		}
 	}
@@ -75,19 +76,4 @@ func readAt(
 		}
 	}
 	return keys, nil
-}
-
-// oldestRevision takes a compacted revision. In etcd's API, only a watch tells where the history
-// begins.
-func oldestRevision(
-	ctx context.Context, c *client.Client, key string, compacted int64,
-) (int64, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	for response := range c.Watch(ctx, key, client.WithRev(compacted)) {
-		if response.CompactRevision > 0 {
-			return response.CompactRevision, nil
-		}
-	}
-	return 0, errors.Join(errForgotten, ctx.Err())
 }

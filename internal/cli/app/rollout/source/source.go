@@ -8,11 +8,14 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
@@ -34,6 +37,8 @@ type Source struct {
 	// Examine returns the Effect and the Refusal of settings that have only Stamp and Keys yet.
 	// It is nil for a reader that starts no program.
 	Examine func(*rollout.Settings) (effect string, refusal error)
+	// Guard, if set, checks each reading. Then only one goroutine may read at a time.
+	Guard *rollout.Guard
 }
 
 // Reading has the newest settings, and the point of the history at which they were read.
@@ -76,6 +81,9 @@ func (s Source) Follow(ctx context.Context, c *client.Client) iter.Seq2[Reading,
 		f := c.Follower(cfg)
 		var last *rollout.Settings
 		for update, err := range f.Updates(client.WithRequireLeader(ctx)) {
+			if s.Guard != nil {
+				s.Guard.See(update)
+			}
 			next := Reading{At: f.Position()}
 			tooLarge, isTooLarge := errors.AsType[*follow.TooLargeError](err)
 			switch {
@@ -89,6 +97,9 @@ func (s Source) Follow(ctx context.Context, c *client.Client) iter.Seq2[Reading,
 				next.Settings = s.Settings(revisionOf(update), s.keysIn(f))
 			}
 			last = next.Settings
+			if err == nil && s.Guard != nil && !s.guard(ctx, c, &next, yield) {
+				return
+			}
 			if !yield(next, s.explain(err)) {
 				return
 			}
@@ -96,13 +107,34 @@ func (s Source) Follow(ctx context.Context, c *client.Client) iter.Seq2[Reading,
 	}
 }
 
-// changesAny reports whether an update writes a setting, or takes one of the last settings away.
+// guardPause is the time between two attempts of the guard to read the history.
+const guardPause = time.Second
+
+// guard lets the Guard check a reading, and reports whether the reader wants more. It tries again
+// after an error, because the follower would wait for the next change.
+func (s Source) guard(
+	ctx context.Context, c *client.Client, r *Reading, yield func(Reading, error) bool,
+) bool {
+	for {
+		checked, err := s.Guard.Check(r.Settings, r.At, loss.HistoryOf(ctx, c))
+		if err == nil {
+			r.Settings = checked
+			return true
+		}
+		if !yield(Reading{}, s.explain(err)) || clock.Sleep(ctx, guardPause) != nil {
+			return false
+		}
+	}
+}
+
+// changesAny reports whether an update writes a setting, takes one of the last settings away, or
+// confirms a loss.
 func changesAny(update follow.Update, last *rollout.Settings) bool {
 	return slices.ContainsFunc(update.Changes, func(c follow.Change) bool {
 		had := slices.ContainsFunc(last.Keys, func(keys []*mvccpb.KeyValue) bool {
 			return len(follow.Key(string(c.KV.Key)).Of(keys)) > 0
 		})
-		return had || (c.Kind == follow.Put && !hasRole(c.KV))
+		return had || (c.Kind == follow.Put && (!hasRole(c.KV) || rollout.IsConfirmation(c.KV)))
 	})
 }
 
@@ -121,9 +153,10 @@ func (s Source) keysIn(f *follow.Follower) (keys [][]*mvccpb.KeyValue) {
 	return keys
 }
 
-// hasRole keeps locks, tasks and instances out: a program may use them below its own prefix.
+// hasRole keeps locks, tasks, instances and confirmations out: they may lie below a prefix.
 func hasRole(kv *mvccpb.KeyValue) bool {
-	return keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease) != keylayout.RoleSetting
+	return rollout.IsConfirmation(kv) ||
+		keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease) != keylayout.RoleSetting
 }
 
 // refuse returns the settings that stand for too many keys.

@@ -44,6 +44,7 @@ type contact struct {
 func (d *driver) open(ctx context.Context) error {
 	if d.Follows {
 		d.copy.load()
+		d.guarded.Guard = rollout.NewGuard(d.copy.Fallbacks, d.copy.Cluster)
 	}
 	startsAlone := len(d.Source.Prefixes) == 0 || d.copy.usable()
 	contacts, unreachable := make(chan contact), make(chan error, 1)
@@ -54,7 +55,7 @@ func (d *driver) open(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case first.err == nil:
-		d.copy.confirm(first.reading.At)
+		d.copy.note(first.reading)
 	case !startsAlone || !retry.IsTransient(first.err):
 		d.copy.removeIfRefused(first.err)
 		return first.err
@@ -200,7 +201,7 @@ func (o outage) GRPCStatus() *status.Status { return status.New(codes.Unavailabl
 // ask does all that the cluster may refuse.
 func (d *driver) ask(next *contact) (err error) {
 	if len(d.Source.Prefixes) > 0 {
-		if next.reading, err = d.Source.Read(d.ctx, next.client); err != nil {
+		if next.reading, err = d.guarded.Read(d.ctx, next.client); err != nil {
 			return err
 		}
 	}
@@ -239,11 +240,11 @@ func (d *driver) reached(c contact) {
 
 func (d *driver) followSettings() {
 	failures := 0
-	for reading, err := range d.Source.Follow(d.ctx, d.client) {
+	for reading, err := range d.guarded.Follow(d.ctx, d.client) {
 		if err == nil {
 			failures = 0
 			d.post(func() {
-				d.copy.confirm(reading.At)
+				d.copy.note(reading)
 				d.step(rollout.SettingsRead{Settings: reading.Settings})
 			})
 			continue

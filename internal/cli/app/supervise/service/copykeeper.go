@@ -9,6 +9,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout/localcopy"
+	"github.com/cairn-kv/cairn/internal/cli/app/rollout/source"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
@@ -35,6 +36,20 @@ func (k *copyKeeper) usable() bool { return len(k.Fallbacks.Known) > 0 }
 func (k *copyKeeper) describe() string {
 	return fmt.Sprintf("the last good settings, of revision %d, which were saved %v ago",
 		k.Fallbacks.Known[0].Stamp.Revision, max(0, time.Since(k.Saved)).Round(time.Second))
+}
+
+// note takes each reading of the cluster. One that lacks keys does not outdate the copy. But the
+// copy forgets its cluster, so that the next process does not take the loss for a deletion.
+func (k *copyKeeper) note(r source.Reading) {
+	if r.Settings == nil || !r.Settings.LacksKeys() {
+		k.confirm(r.At)
+		return
+	}
+	outdated := k.refused || k.Cluster != 0
+	k.Cluster, k.refused = 0, false
+	if outdated && k.usable() {
+		k.tellOnce(k.file.Save(k.Copy))
+	}
 }
 
 // confirm notes that the user has read the settings at a position.

@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/registry"
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
+	"github.com/cairn-kv/cairn/internal/cli/app/rollout/source"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 )
 
@@ -38,6 +39,7 @@ type driver struct {
 
 	announced bool
 	copy      copyKeeper
+	guarded   source.Source // for the first contact, and then for the follower of the settings
 
 	stop       chan struct{}
 	result     supervise.Result
@@ -47,7 +49,7 @@ type driver struct {
 
 func newDriver(ctx context.Context, cfg Config) *driver {
 	d := &driver{Config: cfg, stopAsked: ctx.Done(), inbox: make(chan func()),
-		stopChecks: func() {}}
+		stopChecks: func() {}, guarded: cfg.Source}
 	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	d.copy = copyKeeper{file: cfg.Copy, say: d.say}
 	d.address.Store(new(""))
