@@ -279,6 +279,7 @@ archive:
   every: 1s
   encrypt: true
   # A secret with the file of "cairn archive key". Keep a copy outside of Kubernetes.
+  # Also without url, it encrypts the backups of disasterRecovery, and opens that of startFromSnapshot.
   existingSecret: ""
   keyFilename: archive.key
   # A secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION or AWS_ENDPOINT_URL. For a

@@ -67,6 +67,12 @@ container() {
 		sub("/bitnami/etcd"; $volume) | sub("/certs/(cluster|root)"; $volume + "/../certs")' <<<"$2")
 	mapfile -t words < <(jq -r --arg name "$name" --arg volume "$dir/pod$1" '.containers[0] | (.command + (.args // []))[1:][] |
 		gsub("[$][(]MY_POD_NAME[)]"; $name) | sub("/bitnami/etcd"; $volume)' <<<"$2")
+	# The key of the archive is there only if the container mounts it.
+	if jq -e '(.containers[0].volumeMounts[] | select(.mountPath == "/certs/archive").name) as $name |
+		any(.volumes[]; .name == $name and .secret.secretName == "key")' <<<"$2" >/dev/null; then
+		vars=("${vars[@]/\/certs\/archive/$dir/certs}") words=("${words[@]/\/certs\/archive/$dir/certs}")
+	fi
+	words=("${words[@]/#\/snapshot\//$dir/backups/}")
 	exec nsenter --net="/run/netns/pod$1" env -i "${vars[@]}" "$binary" "${words[@]}"
 }
 pod() {
@@ -110,6 +116,6 @@ uninstall() {
 	same "$(object Secret '.metadata.annotations["helm.sh/resource-policy"]')" '"keep"' "the policy of the secret"
 }
 restore() {
-	(container "$1" "$(object StatefulSet '.spec.template.spec | {containers: .initContainers}')") >"$dir/restore.log" 2>&1 ||
+	(container "$1" "$(object StatefulSet '.spec.template.spec | {containers: .initContainers, volumes}')") >"$dir/restore.log" 2>&1 ||
 		fail "$(cat "$dir/restore.log")"
 }

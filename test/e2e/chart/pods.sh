@@ -102,3 +102,17 @@ apply "$archive,startFromArchive.bumpRevision=1,autopilot=false"
 for i in 0 1 2; do restore $i; done
 pods 0 1 2
 has_data 0 1 2
+
+step "the key of the archive encrypts the backups, and a new installation begins with one"
+"$binary" archive key "$dir/certs/archive.key" >/dev/null 2>&1 || fail "no key"
+apply replicaCount=3,archive.existingSecret=key
+out=$(container 0 "$(object CronJob .spec.jobTemplate.spec.template.spec)" 2>&1) || fail "backup: $out"
+backup=$(compgen -G "$dir/backups/backup-*.db.age") || fail "no encrypted backup: $out"
+grep -q greeting "$backup" && fail "the backup has plain text"
+uninstall pod0 pod1 pod2
+rm -r "$dir"/pod? "$dir"/api/persistentvolumeclaims.*
+snapshot=startFromSnapshot.enabled=true,startFromSnapshot.existingClaim=c
+apply "$snapshot,startFromSnapshot.snapshotFilename=${backup##*/},archive.existingSecret=key,replicaCount=1,autopilot=false"
+restore 0
+pods 0
+has_data 0

@@ -1,4 +1,4 @@
-{{/* The key of the archive, for members and for a restore. */}}
+{{/* The key of the archive, for members, backups and restores. */}}
 {{- define "cairn.archiveKey" -}}
 {{- with .Values.archive -}}
 {{- if eq (toString .encrypt) "false" -}}
@@ -11,24 +11,32 @@ none
 {{- end -}}
 {{- end -}}
 
-{{- define "cairn.archiveMounts" -}}
+{{- define "cairn.archiveKeyMount" -}}
 {{- if (.Values.archive).existingSecret }}
 - name: archive-key
   mountPath: /certs/archive
   readOnly: true
 {{- end }}
+{{- end -}}
+
+{{- define "cairn.archiveMounts" -}}
+{{- include "cairn.archiveKeyMount" . }}
 {{- if (.Values.archive).existingClaim }}
 - name: archive
   mountPath: /archive
 {{- end }}
 {{- end -}}
 
-{{- define "cairn.archiveVolumes" -}}
+{{- define "cairn.archiveKeyVolume" -}}
 {{- with (.Values.archive).existingSecret }}
 - name: archive-key
   secret:
     secretName: {{ . }}
 {{- end }}
+{{- end -}}
+
+{{- define "cairn.archiveVolumes" -}}
+{{- include "cairn.archiveKeyVolume" . }}
 {{- with (.Values.archive).existingClaim }}
 - name: archive
   persistentVolumeClaim:

@@ -19,7 +19,13 @@ spec:
   {{- with .pvc.subPath }}{{ $_ := set $mount "subPath" . }}{{ end }}
   {{- $claim := tpl (.pvc.existingClaim | default (printf "%s-snapshotter" (include "cairn.fullname" $root))) $root }}
   {{- $volume := dict "name" "snapshots" "persistentVolumeClaim" (dict "claimName" $claim) }}
-  {{- include "cairn.jobPod" (dict "root" $root "job" .cronjob "readsAllData" true "mounts" (list $mount) "volumes" (list $volume) "command" $command) | nindent 2 }}
+  {{- $mounts := prepend (include "cairn.archiveKeyMount" $root | fromYamlArray) $mount }}
+  {{- $volumes := prepend (include "cairn.archiveKeyVolume" $root | fromYamlArray) $volume }}
+  {{- $env := dict }}
+  {{- if ($root.Values.archive).existingSecret }}
+  {{- $_ := set $env "ETCD_ARCHIVE_KEY_FILE" (include "cairn.archiveKey" $root) }}
+  {{- end }}
+  {{- include "cairn.jobPod" (dict "root" $root "job" .cronjob "readsAllData" true "env" $env "mounts" $mounts "volumes" $volumes "command" $command) | nindent 2 }}
 {{- end }}
 {{- end -}}
 

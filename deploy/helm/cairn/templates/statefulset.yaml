@@ -111,6 +111,9 @@ spec:
             {{- include "cairn.archiveSource" . | nindent 12 }}
             {{- else }}
             - /snapshot/{{ required "startFromSnapshot needs snapshotFilename" .Values.startFromSnapshot.snapshotFilename }}
+            {{- if (.Values.archive).existingSecret }}
+            - --archive-key-file={{ include "cairn.archiveKey" . }}
+            {{- end }}
             {{- end }}
             - --if-empty
             - --data-dir=/bitnami/etcd/data
@@ -131,6 +134,7 @@ spec:
             - name: snapshot
               mountPath: /snapshot
               readOnly: true
+            {{- include "cairn.archiveKeyMount" . | nindent 12 }}
             {{- end }}
             {{- range tpl (toYaml (.Values.extraVolumeMounts | default list)) . | fromYamlArray }}
             {{- if or $replays (ne (clean .mountPath) "/snapshot") }}
