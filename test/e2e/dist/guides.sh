@@ -248,7 +248,7 @@ secure() (
 	each '1 4' 'systemctl stop cairn'
 	each '1 4' "$(printed restore cairn-old | sed 's/backup.db/--at latest/; s/restored/again/')"
 	eventually quietly color_is green
-	each 4 'systemctl start cairn-backup'
+	each 4 'systemctl start cairn-backup; ls /var/lib/cairn-backup/backup-*.db.age'
 	for i in 1 2 3 4; do ip address del "10.0.0.$i/32" dev lo; done
 )
 

@@ -65,7 +65,8 @@ saves one backup, for a timer of systemd or cron. It asks the first endpoint
 that answers.
 
 With --archive-key-file, it encrypts the snapshot as it arrives, and saves it as
-backup-TIME.db.age. "cairn archive key" makes a key. Keep a copy of it elsewhere.`,
+backup-TIME.db.age. "cairn archive key" makes a key. Keep a copy of it elsewhere.
+Without the flag, it takes the key from the configuration in ETCD_CONFIG_FILE.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return frame.BadArgs("name one directory for the backups")
@@ -78,6 +79,9 @@ backup-TIME.db.age. "cairn archive key" makes a key. Keep a copy of it elsewhere
 			}
 			if b.keep < 1 {
 				return frame.BadArgs("--keep must be at least 1")
+			}
+			if err := b.takeKeyOfMember(a.Env("ETCD_CONFIG_FILE")); err != nil {
+				return err
 			}
 			cfg, err := a.Configure(cmd, frame.TextOnly)
 			if err != nil {

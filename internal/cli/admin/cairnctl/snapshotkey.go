@@ -1,13 +1,33 @@
 package cairnctl
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
+	"os"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/cli/etcd/etcdctl"
+	"github.com/cairn-kv/cairn/internal/config/flags"
 	histories "github.com/cairn-kv/cairn/internal/state/history"
 )
+
+// takeKeyOfMember reads the configuration file of a member, unless a key is named. The machine may
+// have no member.
+func (b *backups) takeKeyOfMember(configFile string) error {
+	if _, err := os.Stat(configFile); b.keyFile != "" || errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	options, err := flags.Parse([]string{"--config-file", configFile}, nil, io.Discard)
+	if err != nil {
+		return fmt.Errorf("ETCD_CONFIG_FILE may name a key for the backup: %w. Correct the file, "+
+			"or give --archive-key-file with the key, or with %s", err, archive.NoKey)
+	}
+	b.keyFile = options.Settings()["archive-key-file"]
+	return nil
+}
 
 // encrypter returns nil if the next backup is not encrypted.
 func (b *backups) encrypter() (etcdctl.Encrypter, error) {

@@ -32,3 +32,28 @@ func TestOnlyTheOperatorTurnsTheEncryptionOfBackupsOff(t *testing.T) {
 	b.keyFile = ""
 	require.NoError(t, encrypterAfter("backup-20270105T000000Z.db"))
 }
+
+func TestABackupTakesTheKeyOfTheMember(t *testing.T) {
+	dir := t.TempDir()
+	keyWith := func(given, config string) (string, error) {
+		path := filepath.Join(dir, "cairn.yaml")
+		require.NoError(t, os.WriteFile(path, []byte(config), 0o600))
+		b := &backups{keyFile: given}
+		err := b.takeKeyOfMember(path)
+		return b.keyFile, err
+	}
+	const config = "archive-key-file: /etc/k\nclient-transport-security: {cert-file: /absent}\n"
+	for given, want := range map[string]string{"": "/etc/k", "none": "none", "own": "own"} {
+		key, err := keyWith(given, config)
+		require.NoError(t, err)
+		require.Equal(t, want, key)
+	}
+	key, err := keyWith("", "name: a\n")
+	require.NoError(t, err)
+	require.Empty(t, key)
+	_, err = keyWith("", "archive-key-file: [")
+	require.ErrorContains(t, err, "give --archive-key-file")
+	for _, absent := range []string{"", filepath.Join(dir, "absent")} {
+		require.NoError(t, new(backups).takeKeyOfMember(absent))
+	}
+}
