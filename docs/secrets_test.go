@@ -10,11 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 func needAge(t *testing.T) {
 	if _, err := exec.LookPath("age"); err != nil {
-		t.Skip("needs the command age")
+		process.SkipUnfit(t, "needs the command age")
 	}
 }
 

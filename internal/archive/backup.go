@@ -72,8 +72,13 @@ func (k Keys) openEncrypted(file *os.File) (*snapshot.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file.Name(), asDamage(err))
 	}
-	return snapshot.OpenContent(file.Name(), decrypted{io.NewSectionReader(plain, 0, size), file},
-		size)
+	db, err := snapshot.OpenContent(file.Name(),
+		decrypted{io.NewSectionReader(plain, 0, size), file}, size)
+	if errors.Is(err, snapshot.ErrNotDatabase) { // as after "gzip | age"
+		return nil, fmt.Errorf("decrypt the file with \"age -d -i KEYFILE\", because its content is "+
+			"no snapshot: %v", err)
+	}
+	return db, err
 }
 
 // decrypted is the snapshot in an encrypted file.

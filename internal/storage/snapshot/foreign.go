@@ -32,6 +32,11 @@ func (f *File) foreign(reason string) error {
 		return fmt.Errorf("%w: give it to \"cairn restore\" or \"cairn history --backup\" with "+
 			"--archive-key-file, or decrypt it with \"age -d -i KEYFILE\"", ErrEncrypted)
 	}
+	// This is no ErrEncrypted: the armor keeps a reader from decrypting single pages.
+	if bytes.HasPrefix(bytes.TrimSpace(head), []byte("-----BEGIN AGE ENCRYPTED FILE-----")) {
+		return fmt.Errorf("%w but an armored file of age: decrypt it with \"age -d -i KEYFILE\"",
+			ErrNotDatabase)
+	}
 	if bytes.HasPrefix(head, []byte("SQLite format 3\x00")) {
 		return fmt.Errorf("%w of etcd but one of SQLite, as k3s has without etcd: "+
 			"cairn cannot read it", ErrNotDatabase)

@@ -61,6 +61,14 @@ func TestAnEncryptedBackupIsReadWithItsKeyAndLeavesNoPlainText(t *testing.T) {
 	}
 	refused(restore, "--archive-key-file")
 	refused("utl snapshot restore "+saved, "age -d")
+	refused("inspect snapshot "+saved, `an encrypted one: give it to "cairn restore"`)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "cairn.yaml"),
+		[]byte("archive-key-file: key\n"), 0o600))
+	timer := exec.Command(process.Binary, "backup", "timer", "--endpoints", m.URL())
+	timer.Dir, timer.Env = dir, append(os.Environ(), "ETCD_CONFIG_FILE=cairn.yaml")
+	out, err := timer.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), ".db.age")
 	preview := ok("undo app/ --backup " + saved + withKey)
 	_, printed, found := strings.Cut(preview, "To do it: cairn ")
 	require.True(t, found, preview)
@@ -81,4 +89,37 @@ func TestAnEncryptedBackupIsReadWithItsKeyAndLeavesNoPlainText(t *testing.T) {
 	require.NoError(t, os.Rename(m.Dir+"-new", m.Dir))
 	m.Start()
 	require.Contains(t, ok("get app/password"), secret)
+}
+
+func TestAWrappedBackupNamesItsCauseAndTheNextStep(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("age"); err != nil {
+		process.SkipUnfit(t, "needs the command age")
+	}
+	m, dir := process.StartSingle(t), t.TempDir()
+	shell := func(script string) (string, error) {
+		cmd := exec.Command("sh", "-ec", `cairn() { "$0" "$@"; }; `+script, process.Binary)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "ETCDCTL_ENDPOINTS="+m.URL(),
+			"ETCD_ARCHIVE_KEY_FILE=key")
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	out, err := shell(`cairn archive key key; cairn put a 1; cairn backup b; mv b/*.age binary
+		age -d -i key binary >plain; cairn inspect snapshot plain
+		cairn utl snapshot restore plain --data-dir restored
+		age -e -a -i key plain >armored; gzip <binary >outer; gzip <plain | age -e -i key >inner`)
+	require.NoError(t, err, out)
+	for file, want := range map[string]string{
+		"armored": `an armored file of age: decrypt it with "age -d -i KEYFILE"`,
+		"outer":   "unpack it first",
+		"inner":   `decrypt .* with "age -d -i KEYFILE"`,
+	} {
+		for _, command := range []string{"restore --data-dir new", "dump a --backup",
+			"utl snapshot status", "utl snapshot restore --data-dir new", "inspect snapshot"} {
+			out, err := shell("cairn " + command + " " + file)
+			require.Error(t, err, out)
+			require.Regexp(t, want, out, command)
+			t.Log(command, out)
+		}
+	}
 }

@@ -50,6 +50,9 @@ func (f *File) openDatabase(
 	_, ofSystem := errors.AsType[*os.PathError](err)
 	switch {
 	case err == nil || ofSystem || ctx.Err() != nil:
+	case errors.Is(err, snapshot.ErrEncrypted):
+		err = fmt.Errorf("%s is an encrypted backup that was compressed afterwards: unpack it "+
+			"first, and give the result with --archive-key-file", f.path)
 	case errors.Is(err, errSeveralFiles):
 		err = fmt.Errorf("%s: %w", f.path, err)
 	case !errors.Is(err, snapshot.ErrNotDatabase) && !errors.Is(err, snapshot.ErrDamaged):
