@@ -227,6 +227,10 @@ func (a *apply) showPlan(ctx context.Context, c *client.Client) (*plan, error) {
 	if err == nil {
 		_, _ = out.WriteString(summary(p))
 	}
+	if err == nil && !a.prune && p.counts[remove] > 0 {
+		_, _ = out.WriteString("The keys to delete are old items of a list, or the old value of a " +
+			"null. A file replaces those whole, also without --prune.\n")
+	}
 	return p, errors.Join(err, out.Flush())
 }
 

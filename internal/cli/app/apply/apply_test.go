@@ -106,6 +106,10 @@ func TestAListReplacesTheOldOneWithoutPrune(t *testing.T) {
 	m.Put(0, "app/admins/0", "ann", "app/admins/1", "bob", "app/admins/10/name", "tester",
 		"app/admins/note", "1", "app/origins/0", "*", "app/password", "null", "app/other/1", "1")
 	before := m.All()
+	preview, _ := m.Run(0, "admins: [carol]\n", "apply - app --name a.yaml --expand")
+	require.Contains(t, preview, "- app/admins/1\n")
+	require.Contains(t, preview, "old items of a list, or the old value of a null. A file replaces "+
+		"those whole, also without --prune.\n")
 	done, _ := m.Run(0, "admins: [carol]\norigins: []\npassword: null\n",
 		"apply - app --name a.yaml --expand --yes")
 	require.Equal(t, map[string]string{"app/admins/0": "carol", "app/admins/note": "1",
