@@ -38,6 +38,16 @@ func TestTheStoredCopyOpens(t *testing.T) {
 	require.Equal(t, string(fixture(t)), string(encode(c, twoPrefixes.Prefixes)))
 }
 
+func TestTheCopyKnowsWhenAKeyWasCreated(t *testing.T) {
+	content, err := os.ReadFile("testdata/copy-1-created.json")
+	require.NoError(t, err)
+	c, err := decode(content, twoPrefixes)
+	require.NoError(t, err)
+	kv := c.Fallbacks.Known[0].Keys[0][0]
+	require.Equal(t, [2]int64{2, 7587869213264598020}, [2]int64{kv.CreateRevision, kv.Lease})
+	require.Equal(t, string(content), string(encode(c, twoPrefixes.Prefixes)))
+}
+
 func TestADamagedOrLaterFileIsNamedWithoutItsContent(t *testing.T) {
 	good := string(fixture(t))
 	for content, want := range map[string]string{
