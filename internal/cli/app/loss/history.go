@@ -60,7 +60,8 @@ func creationsAt(
 	ctx context.Context, c *client.Client, r follow.Range, revision int64,
 ) (map[string]int64, error) {
 	created := map[string]int64{}
-	for kv, err := range c.Range(ctx, r.From, r.To, client.WithRev(revision), client.WithKeysOnly()) {
+	old := c.Range(ctx, r.From, r.To, client.WithRev(revision), client.WithKeysOnly())
+	for kv, err := range old {
 		if err != nil {
 			return nil, err
 		}

@@ -1,6 +1,6 @@
 // Package loss tells a deletion from a loss. A key may be gone because somebody has deleted it, or
-// because the cluster is a restored, an emptied or a wrong one. Only a deletion may change a file or
-// a variable. Three things prove one:
+// because the cluster is a restored, an emptied or a wrong one. Only a deletion may change a file
+// or a variable. Three things prove one:
 //
 //   - The follower has seen it. Then the caller takes the key out of its Origin.
 //   - The history of this cluster has the key, at the revision of the origin or later.
@@ -36,9 +36,9 @@ func ByName(a, b Key) int { return strings.Compare(a.Name, b.Name) }
 type Origin struct {
 	At   follow.Position // at which all keys existed
 	Keys []Key           // sorted
-	// TrustsRevision adds a fourth proof, for a compacted history: any key of the origin is left, so
-	// the cluster was not emptied, and its revision has neither gone back nor leapt, so it was not
-	// restored. That misses a restore with a small raise, which leads to a whole earlier state.
+	// TrustsRevision adds a fourth proof, for a compacted history: any key of the origin is left,
+	// so the cluster was not emptied, and its revision has neither gone back nor leapt, so it was
+	// not restored. That misses a restore with a small raise, which leads to a whole earlier state.
 	TrustsRevision bool
 }
 

@@ -85,7 +85,7 @@ func (g *Guard) Check(s *Settings, at follow.Position, past loss.History) (*Sett
 		g.origin.At, g.origin.Keys = at, loss.KeysOf(groups)
 		return s, nil
 	}
-	g.origin.At = follow.Position{} // a later compaction must not make the loss look like a deletion
+	g.origin.At = follow.Position{} // a later compaction must not turn the loss into a deletion
 	return &Settings{Stamp: s.Stamp, Keys: s.Keys, Refusal: refuseLoss(s, lost)}, nil
 }
 

@@ -67,7 +67,7 @@ func (p *Progress) add(r *roster.Roster, e *roster.Entry, newest map[string]rost
 	case e.Unreadable != nil:
 		p.stop(fmt.Errorf("the record of %s cannot be read: %w", e.Address, e.Unreadable))
 	case e.State == roster.Stopping:
-	case failed && current && e.Failure.Kind == roster.Refused, // keys are lost that it has never run
+	case failed && current && e.Failure.Kind == roster.Refused, // lost keys that it has not run
 		failed && !e.Failure.Excused && (e.State == roster.Unhealthy || e.Step == roster.Held):
 		p.stop(fmt.Errorf("the rollout has halted, because %w", e.Failure))
 	case halt != nil && !current && halt.Kind != roster.Gone:

@@ -24,8 +24,8 @@ func (w *world) confirm(prefixes ...string) {
 	for _, prefix := range prefixes {
 		w.revision++
 		w.changes++
-		w.events = append(w.events,
-			follow.Change{KV: &mvccpb.KeyValue{Key: []byte(prefix), Lease: 1, ModRevision: w.revision}})
+		kv := &mvccpb.KeyValue{Key: []byte(prefix), Lease: 1, ModRevision: w.revision}
+		w.events = append(w.events, follow.Change{KV: kv})
 		w.note("revision %d: the loss below %s is confirmed", w.revision, prefix)
 	}
 }
@@ -59,7 +59,8 @@ func (n *node) read() *Settings {
 	if err != nil {
 		w.fail("the guard has failed: %v", err)
 	}
-	if n.diskCluster = clusterID; s.LacksKeys() {
+	n.diskCluster = clusterID
+	if s.LacksKeys() {
 		n.diskCluster = 0
 	}
 	return s
@@ -121,7 +122,8 @@ func olderBackup(w *world) {
 func hiddenDeletions(w *world) {
 	for _, down := range []bool{true, false} {
 		n, own, _ := w.override()
-		if n.cutOff = true; down {
+		n.cutOff = true
+		if down {
 			n.crash(time.Minute)
 		}
 		w.write(own, "")
