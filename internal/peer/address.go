@@ -60,6 +60,12 @@ func (a *addresses) alive() {
 	a.mu.Unlock()
 }
 
+func (a *addresses) has(u url.URL) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.ContainsFunc(a.urls, func(listed *url.URL) bool { return *listed == u })
+}
+
 func (a *addresses) list() []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

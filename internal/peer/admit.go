@@ -84,10 +84,18 @@ func (t *Transport) refuse(w http.ResponseWriter, r *http.Request, verdict admis
 // closeUnproven ends the streams whose readers would not be admitted now. A stranger may have
 // opened one while the port was open.
 func (p *peer) closeUnproven() {
-	ring := p.t.cfg.Keyring
 	for _, l := range []*streamWriter{p.app.Load(), p.message.Load()} {
-		if ring != nil && l != nil && ring.Judge(l.reader).Action != admission.Admit {
+		if l != nil && !p.admits(l.reader) {
 			l.close()
 		}
 	}
+	if s := p.callServer.Load(); s != nil && !p.admits(s.sender) {
+		s.out.close()
+	}
+}
+
+// admits reports whether the sender of an earlier request would be admitted now.
+func (p *peer) admits(s admission.Sender) bool {
+	ring := p.t.cfg.Keyring
+	return ring == nil || ring.Judge(s).Action == admission.Admit
 }

@@ -94,9 +94,9 @@ func requireClosed(t *testing.T, members ...*signingMember) {
 	for _, m := range members {
 		peers := len(m.t.Peers())
 		for _, route := range []string{"POST /raft", "GET /raft/stream/message/3",
-			"GET /raft/stream/msgapp/9", "POST /raft/snapshot", "POST /raft/transfer",
-			"POST /raft/piece", "POST /leases", "POST /leases/many", "POST /leases/internal",
-			"GET /members/hashkv"} {
+			"GET /raft/stream/msgapp/9", "GET /raft/stream/calls/3", "POST /raft/snapshot",
+			"POST /raft/transfer", "POST /raft/piece", "POST /leases", "POST /leases/many",
+			"POST /leases/internal", "GET /members/hashkv"} {
 			method, path, _ := strings.Cut(route, " ")
 			for _, from := range []string{"1", "9"} {
 				require.Equal(t, http.StatusUnauthorized,

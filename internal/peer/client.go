@@ -66,7 +66,8 @@ func (c *Client) SignedBy(signer *signature.Signer) *Client {
 	return c
 }
 
-// SpeakFor makes the client sign its requests about leases and hashes as the member of t.
+// SpeakFor makes the client sign its requests about leases and hashes as the member of t, and use
+// its streams of calls.
 func (c *Client) SpeakFor(t *Transport) { c.member.Store(t) }
 
 // Close closes the idle connections.

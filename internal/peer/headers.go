@@ -26,6 +26,8 @@ const (
 	headerRelease = "X-Cairn-Release"
 	// headerV2 is a header of cairn. Each release sends it with its requests.
 	headerV2 = "X-Cairn-V2"
+	// headerCalls is a header of cairn. The sender of a stream takes calls in this protocol.
+	headerCalls = "X-Cairn-Calls"
 	// headerCompacted is a header of cairn. The sender needs a hash with this compact revision.
 	headerCompacted = "X-Cairn-Compacted"
 )

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
@@ -15,6 +16,7 @@ type abilities struct {
 	cairn   bool
 	level   wire.Level // 0 for an etcd
 	release string     // empty for an etcd, and for a cairn that is too old
+	calls   bool       // only the response that begins a stream tells it
 
 	earlyTokens bool // see Transport.Tokens
 }
@@ -43,6 +45,7 @@ func abilitiesOf(h http.Header) abilities {
 	if n, err := strconv.ParseUint(h.Get(headerLevel), 10, 16); err == nil {
 		a.cairn, a.level = true, wire.Level(n)
 	}
+	a.calls = slices.Contains(h.Values(headerCalls), callsProtocol)
 	a.earlyTokens = !a.cairn && makesEarlyTokens(h.Get(headerVersion))
 	return a
 }

@@ -15,8 +15,9 @@ import (
 )
 
 // peer is one other member. Two goroutines open and read its streams, one probes it, and each
-// stream that it has opened has two more. They end with ctx. A remote is a peer that is not a known
-// member; it has no goroutines and gets messages only through its pipeline.
+// stream that it has opened has two more. Each stream of calls has one. They end with ctx. A remote
+// is a peer that is not a known member; it has no goroutines and gets messages only through its
+// pipeline.
 type peer struct {
 	t         *Transport
 	id        cluster.ID
@@ -38,6 +39,9 @@ type peer struct {
 	expelled  atomic.Bool // it has made a RemovalClaim that was not dismissed
 	announced atomic.Pointer[abilities]
 	used      atomic.Int64 // time of the last message to a remote, as Unix time in nanoseconds
+	// caller and callServer are the streams of calls to the peer and from it, or nil.
+	caller     atomic.Pointer[caller]
+	callServer atomic.Pointer[callServer]
 	// refused is set if its last stream was that of a release before the previous one.
 	refused atomic.Bool
 

@@ -53,8 +53,19 @@ type renewalGroup struct {
 }
 
 // Renew asks the leader to renew up to wire.MaxRenewals leases. The TTLs are as in Member.Renew.
-// After ErrTimeout and ErrNotPrimary the caller may try again.
+// After an error the caller may try again.
 func (c *Client) Renew(
+	ctx context.Context, url string, via wire.Forwarder, ids []int64,
+) (ttlSeconds []int64, _ error) {
+	ttlSeconds, err := c.callerAt(url).renew(ctx, via.Term, ids)
+	if err == errNoReply {
+		return c.requestRenewals(ctx, url, via, ids)
+	}
+	return ttlSeconds, err
+}
+
+// requestRenewals is Renew for a leader without a stream of calls.
+func (c *Client) requestRenewals(
 	ctx context.Context, url string, via wire.Forwarder, ids []int64,
 ) (ttlSeconds []int64, _ error) {
 	r := c.renewalsFor(url)
@@ -242,8 +253,10 @@ func (t *Transport) renewOne(ctx context.Context, b []byte) ([]byte, error) {
 	return proto.Marshal(&pb.LeaseKeepAliveResponse{ID: q.ID, TTL: ttls[0]})
 }
 
-func encodeNumbers(all []int64) []byte {
-	b, _ := binary.Append(nil, binary.BigEndian, all) // the elements have a fixed size
+func encodeNumbers(all []int64) []byte { return appendNumbers(nil, all) }
+
+func appendNumbers(b []byte, all []int64) []byte {
+	b, _ = binary.Append(b, binary.BigEndian, all) // the elements have a fixed size
 	return b
 }
 

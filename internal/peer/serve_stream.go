@@ -20,10 +20,11 @@ func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request, reader a
 	}
 	name, who, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, pathStream), "/")
 	kind := streamApp
-	switch name {
-	case streamApp.name():
-	case streamMessage.name():
+	switch {
+	case name == streamApp.name():
+	case name == streamMessage.name():
 		kind = streamMessage
+	case name == nameCalls && t.cfg.Callee != nil:
 	default:
 		http.Error(w, "invalid path", http.StatusNotFound)
 		return
@@ -54,6 +55,10 @@ func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request, reader a
 	}
 	if !r.ProtoAtLeast(1, 1) { // older versions of HTTP have no chunks
 		http.Error(w, "streams are served over HTTP/1.1 only", http.StatusHTTPVersionNotSupported)
+		return
+	}
+	if name == nameCalls {
+		t.serveCalls(w, r, p, reader)
 		return
 	}
 	p.readCapabilities(r.Header)
@@ -102,6 +107,9 @@ func (t *Transport) streamHead() string {
 		headerCluster, t.me.cluster, headerVersion, t.cfg.Version)
 	for _, h := range announcement {
 		head += h[0] + ": " + h[1] + "\r\n"
+	}
+	if t.cfg.Callee != nil {
+		head += headerCalls + ": " + callsProtocol + "\r\n"
 	}
 	head += headerHistory + ": " + t.greeting() + "\r\n"
 	if ring := t.cfg.Keyring; ring != nil {

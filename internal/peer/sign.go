@@ -74,7 +74,7 @@ func (t *Transport) peerAt(u *url.URL) (found *peer) {
 		case p.temporary || used == nil:
 		case *used == wanted:
 			return p
-		case slices.Contains(p.addrs.list(), wanted.String()):
+		case p.addrs.has(wanted):
 			found = p
 		}
 	}

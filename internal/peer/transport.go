@@ -3,7 +3,8 @@
 //
 // Each member opens two streams from each other member: one for log entries, one for all other
 // messages. A stream is an HTTP response without an end. Messages for which there is no stream are
-// sent in a request of their own, and so are snapshots.
+// sent in a request of their own, and so are snapshots. Between two cairns, a third stream carries
+// the frequent calls: renewals of leases, and reports.
 //
 // The package does not interpret messages and stores nothing. It drops messages that cannot be sent
 // soon, and tells raft.
@@ -54,6 +55,8 @@ type Config struct {
 	Member Member
 	// Inbox gets the messages of the streams. If it is nil, Raft.Process does.
 	Inbox Inbox
+	// Callee answers on the stream of calls. If it is nil, other members send requests.
+	Callee Callee
 	// ChecksRemoval is set if the member reads RemovalClaims. Otherwise it believes each peer.
 	ChecksRemoval bool
 	// Holds returns the position of this member. nil stands for a member without data.

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/errno"
@@ -76,6 +77,9 @@ func newTransports(c transportsConfig) *transports {
 				return nil, err
 			}
 			raw := rawio.Wrap(conn)
+			if socket, ok := ctx.Value(socketKey{}).(*atomic.Pointer[rawio.Conn]); ok {
+				socket.Store(raw) // only for streams, whose connections serve no other request
+			}
 			return &timedConn{Conn: raw, read: c.read, write: c.write}, nil
 		}
 		t := &http.Transport{

@@ -37,6 +37,9 @@ func WitnessHandler(get func(context.Context) (cluster.Witness, error)) http.Han
 func (c *Client) Witness(
 	ctx context.Context, of cluster.ID, m cluster.Member,
 ) (*cluster.Witness, error) {
+	if w := c.witnessOnStream(ctx, m); w != nil && w.Cluster == of && w.Own.Member == m.ID {
+		return w, nil
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -68,6 +71,21 @@ func (c *Client) Witness(
 		}
 	}
 	return best.w, best.err
+}
+
+// witnessOnStream returns nil if requests have to tell what is at the URLs of the member.
+func (c *Client) witnessOnStream(ctx context.Context, m cluster.Member) *cluster.Witness {
+	for _, url := range m.PeerURLs {
+		if s := c.callerAt(url); s != nil {
+			var body witnessBody
+			b, err := s.ask(ctx, callWitness, nil)
+			if err != nil || json.Unmarshal(b, &body) != nil || body.Version != witnessVersion {
+				return nil
+			}
+			return &body.Witness
+		}
+	}
+	return nil
 }
 
 func (c *Client) witnessAt(

@@ -42,6 +42,7 @@ func (s *Server) connect(h *host.Host) host.Transport {
 		Raft:              h,
 		Inbox:             host.NewInbox(h),
 		Member:            peerService{h, s},
+		Callee:            host.CalleeOf(h),
 		ChecksRemoval:     true,
 		Holds:             func() history.Position { return h.View().Position() },
 		Memory:            &s.pools.Peers,
