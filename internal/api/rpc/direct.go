@@ -14,6 +14,15 @@ func SendDirectly(st grpc.ServerStream) {
 	}
 }
 
+// SendThroughWorkers ends the effect of SendDirectly.
+func SendThroughWorkers(st grpc.ServerStream) {
+	if s := unwrap(st); s != nil {
+		s.conn.mu.Lock()
+		defer s.conn.mu.Unlock()
+		s.direct = false
+	}
+}
+
 // tryWrite writes short output without waiting for the socket. It releases c.mu meanwhile. The
 // caller has to call a worker for what is left.
 func (c *conn) tryWrite() {
