@@ -23,6 +23,7 @@ const (
 	Series      Kind = "metric series"
 	Renewers    Kind = "saved renewers" // pairs of a token and a lease
 	Leases      Kind = "leases"
+	CallStreams Kind = "streams of calls"
 	Objects     Kind = "objects"
 	ObjectBytes Kind = "bytes of objects"
 )
@@ -35,6 +36,8 @@ const (
 	DiskCalls  Kind = "disk calls"
 	StoreCalls Kind = "store calls"
 	Listed     Kind = "listed objects"
+	// CallRequests carry renewals and reports while there is no stream of calls.
+	CallRequests Kind = "requests for calls"
 )
 
 // limit says how a count may change without a fault.
@@ -74,6 +77,8 @@ var limits = map[Kind]limit{
 	Renewers: {slack: 10},
 	// They follow the clients that are at work. A leak of them is too small to show in the heap.
 	Leases: {slack: 15},
+	// Two members have two. One more member may be joining.
+	CallStreams: {slack: 6},
 	// The archive has between one and two times its retention, because whole bases expire.
 	Objects:     {slack: 20, share: 0.5},
 	ObjectBytes: {slack: 64 * kib, share: 0.5, perKey: kib},
@@ -83,6 +88,8 @@ var limits = map[Kind]limit{
 	DiskCalls:  {total: true, slack: 120, share: 0.5},
 	StoreCalls: {total: true, slack: 120, share: 0.5},
 	Listed:     {total: true, slack: 120, share: 0.5},
+
+	CallRequests: {total: true, slack: 600, share: 0.5}, // a lost stream would add 3600
 }
 
 // Sample has the counts of one moment.

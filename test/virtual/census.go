@@ -37,6 +37,8 @@ func (c *Cluster) Census(roles map[string]*Member) (s census.Sample) {
 		diskCalls += m.calls + m.disk.calls()
 	}
 	s.Add("all", census.DiskCalls, diskCalls)
+	s.Add("all", census.CallStreams, c.CallStreams())
+	s.Add("all", census.CallRequests, c.CallRequests())
 	s.Add("all", census.LogLines, c.logLines.Load())
 
 	_, disks := c.Stored()

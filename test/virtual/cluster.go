@@ -109,6 +109,7 @@ type Cluster struct {
 	store    *objectstest.Memory // nil unless the cluster is Counted
 	hanging  *objectstest.Faulty // nil outside of HangStore
 	logLines atomic.Int64
+	calls    callTraffic
 	standby  *Standby
 }
 

@@ -21,6 +21,7 @@ var chores = []func(*life){
 	(*life).replaceMember,
 	(*life).failToJoin,
 	(*life).isolateMember,
+	(*life).stallCalls,
 }
 
 // oldest runs for the whole life, so all that a process gathers shows in it.
@@ -77,6 +78,11 @@ func (l *life) moveLeader() {
 		_, err = k.MoveLeader(ctx, to)
 		return err
 	})
+}
+
+func (l *life) stallCalls() {
+	l.StallCalls()
+	time.Sleep(10 * time.Second)
 }
 
 func (l *life) restartMember() {

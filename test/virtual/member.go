@@ -75,7 +75,8 @@ func (m *Member) Start() {
 		ended: make(chan struct{})}
 	cfg := c.options(m)
 	cfg.DataDir = m.dir
-	env := config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk, NoWindow: c.NoWindow}
+	env := config.Env{Listen: p.host.Listen, Dial: c.calls.observe(p.host.Dial), FS: m.disk,
+		NoWindow: c.NoWindow}
 	env.Misread = m.Misreads.Read
 	if c.ColdValues {
 		env.ValueBytes = 512

@@ -30,6 +30,8 @@ type plan struct {
 	latePassword bool
 	// moves gives a follower a new address at the end, and updates the list only afterwards.
 	moves bool
+	// callMishap hits the streams of calls between members in the middle of each fault, or is "".
+	callMishap callMishap
 	// cores is GOMAXPROCS, or 0 for the cores of this machine.
 	cores int
 }
@@ -70,6 +72,13 @@ func (u user) String() string {
 	}
 	return s
 }
+
+type callMishap string
+
+const (
+	callsBreak callMishap = "break"
+	callsStall callMishap = "stall"
+)
 
 type faultKind string
 
@@ -190,6 +199,7 @@ func draw(seed uint64) plan {
 	}
 	p.ColdValues = !oneIn(3)
 	p.moves = oneIn(2)
+	p.callMishap = pick(r, "", callsBreak, callsStall)
 	if seed%4 == 0 { // a draw would give many cores to only one of the fixed seeds
 		p.cores = virtual.ManyCores
 	}
@@ -207,6 +217,7 @@ func (p plan) String() string {
 		{"proxy", p.Proxy}, {"little memory", p.LittleMemory}, {"bulk", p.bulk}, {"quiet", p.quiet},
 		{"cold values", p.ColdValues}, {"a move", p.moves},
 		{"idle", p.idle}, {"noisy", p.noisy}, {"late password", p.latePassword},
+		{"calls " + string(p.callMishap), p.callMishap != ""},
 		{"a member " + string(p.misreads) + " a put", p.misreads != ""},
 	} {
 		if f.on {

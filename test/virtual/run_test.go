@@ -90,6 +90,12 @@ func (r *run) suffer(f fault) {
 	r.cause(f, victim, leader)
 	end := r.now() + f.lasts
 	time.Sleep(f.lasts / 2)
+	switch r.callMishap {
+	case callsBreak:
+		r.c.BreakCalls()
+	case callsStall:
+		r.c.StallCalls()
+	}
 	r.callAsStranger()
 	time.Sleep(end - r.now())
 	endNoise()
