@@ -29,22 +29,21 @@ func pacedScenes(p *Plan) []*scene {
 		return &scene{members: 3, secure: true, clientCerts: true, slow: true, args: args,
 			rows: []row{{work: "paced: " + work, measure: load.measure, targets: t}}}
 	}
-	registry := func(instances int, t ...report.Target) *scene {
-		return paced(fmt.Sprintf("a registry of %d instances", instances), registryLoad(instances),
-			nil, append(t, never(report.Lost, 0))...)
-	}
 	kubernetes := func(nodes int, t ...report.Target) *scene {
 		return paced(fmt.Sprintf("Kubernetes with %d nodes", nodes), kubernetesLoad(nodes),
 			kubeadmFlags, t...)
 	}
-	return []*scene{
+	scenes := []*scene{
 		paced(fmt.Sprintf("%d puts and %[1]d gets a second", plainRate), plainLoad, nil),
-		registry(p.Instances/10, times(report.CPUPerSecond, 0.8), times(report.RenewalP99, 2)),
-		registry(p.Instances, times(report.CPUPerSecond, 0.7),
-			report.Target{Metric: report.RenewalP99, Bound: report.AtMost, Value: 0.030}),
-		kubernetes(p.PacedNodes/20, times(report.CPUPerSecond, 0.75), times(report.Memory, 0.95)),
-		kubernetes(p.PacedNodes, times(report.CPUPerSecond, 0.75), times(report.Memory, 0.5)),
 	}
+	for _, size := range registrySizes {
+		instances := p.Instances * size / usualRegistry
+		scenes = append(scenes, paced(fmt.Sprintf("a registry of %d instances", instances),
+			registryLoad(instances), nil, registryTargets(size)...))
+	}
+	return append(scenes,
+		kubernetes(p.PacedNodes/20, times(report.CPUPerSecond, 0.75), times(report.Memory, 0.95)),
+		kubernetes(p.PacedNodes, times(report.CPUPerSecond, 0.75), times(report.Memory, 0.5)))
 }
 
 // pacedLoad fills the store, and starts calls that go on until the openLoop stops.

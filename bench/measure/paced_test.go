@@ -15,7 +15,7 @@ func TestPacedLoadsMakeCallsThatSucceed(t *testing.T) {
 		Want: func(work string) bool { return strings.HasPrefix(work, "paced: ") }}
 	rep, err := r.Do(t.Context())
 	require.NoError(t, err)
-	require.Len(t, rep.Rows, 5)
+	require.Len(t, rep.Rows, 3+len(registrySizes))
 	for _, row := range rep.Rows {
 		for _, m := range []report.Metric{report.Failed, report.Lost} {
 			require.Equal(t, &report.Figure{Metric: m, Etcd: report.Values{0},

@@ -34,7 +34,7 @@ type Plan struct {
 	Tasks     int // of the shorter queue; the longer one has ten times as many
 	Fleet     int // instances of the larger rollout; the smaller one has a tenth
 
-	Instances  int // of the larger paced registry; the smaller one has a tenth
+	Instances  int // of one paced registry; the others have from a tenth to 2.5 times as many
 	PacedNodes int // of the larger paced Kubernetes; the smaller one has a twentieth
 	Resources  int // of both
 
