@@ -14,117 +14,6 @@ CairnLeaderChangesOften() {
 }
 member_id() { ctl m1 member list | awk -F', ' -v name="$1" '$3 == name { print $1 }'; }
 
-# The next ones use the functions of programs.sh.
-CairnInstancesLost() {
-	app put settings/mode good >/dev/null
-	serve web1 web2 web3
-	all_serve 3
-	step "a deploy, a good rollout and a clean stop are no problem"
-	stop web1
-	serve web1
-	all_serve 3
-	app put settings/mode better >/dev/null
-	app services web --wait >"$dir/out" 2>&1 || fail "$(cat "$dir/out")"
-	stop web3
-	all_serve 2
-	no_problem_so_far web
-
-	step "a killed instance is one"
-	kill9 web2
-	fires_once web
-	follow_doctor instances-lost vanished
-	serve web2
-	quiet
-	stop web1 web2
-}
-
-CairnRolloutHalted() {
-	app put settings/mode good >/dev/null
-	serve web1 web2
-	all_serve 2
-	app put settings/mode bad >/dev/null
-	fires_once web
-	follow_doctor rollout-halted halted
-	app put settings/mode good >/dev/null
-	quiet
-	stop web1 web2
-}
-
-CairnJobFailed() {
-	app lock --once-per 24h jobs/good -- true
-	app lock --once-per 24h jobs/backup -- sh -c 'exit 3' 2>/dev/null
-	fires_once jobs/backup
-	follow_doctor job-failed "exit status 3"
-
-	step "it neither ends nor doubles with a new leader, or without one"
-	local first second
-	first=$(await_leader)
-	kill9 "$first"
-	eventually other_leader "$first" || fail "there is no new leader"
-	second=$(await_leader)
-	evaluated_with 'count(cairn_programs_known == 1) == 2'
-	kill9 "$second"
-	evaluated_with 'max(cairn_programs_known) == 0'
-	start "$first" "$second"
-	evaluated_with 'count(cairn_programs_known == 1) == 3'
-	fires_once jobs/backup
-	finds "changes(ALERTS_FOR_STATE{alertname='$alert'}[1h]) == 0" || fail "it has begun anew"
-	no_problem_so_far jobs/good
-	app del jobs/backup.last-run >/dev/null
-	quiet
-}
-
-CairnJobOverdue() {
-	app lock --once-per 1s jobs/tick -- true
-	fires_once jobs/tick
-	follow_doctor job-overdue overdue
-	app del jobs/tick.last-run >/dev/null
-	quiet
-}
-
-CairnJobHangs() {
-	background hanging lock --once-per 1s jobs/import -- sleep "$PATIENCE"
-	fires_once jobs/import
-	follow_doctor job-hangs hangs
-	stop hanging
-	app del jobs/import.last-run >/dev/null
-	quiet
-}
-
-# The ID of a task is the time at which it was added.
-CairnTasksOld() {
-	app queue add queues/new task >/dev/null
-	app queue pause queues/paused >/dev/null
-	for queue in paused mails; do app put "queues/$queue/$(date -d '-61 minutes' +%s%N)" task >/dev/null; done
-	fires_once queues/mails
-	follow_doctor tasks-old waiting
-	no_problem_so_far 'queues/(new|paused)'
-	background worker queue work queues/mails -- true
-	quiet
-	stop worker
-}
-
-CairnTasksSetAside() {
-	app queue add queues/bills task >/dev/null
-	background worker queue work queues/bills --attempts 1 -- false
-	fires_once queues/bills
-	stop worker
-	follow_doctor tasks-set-aside "exit status 1"
-	app queue retry queues/bills --all >/dev/null
-	quiet
-}
-
-# More queues have a problem than the metrics have room for.
-CairnProgramsUnknown() {
-	for i in {1..79}; do
-		jq -n --arg i "$i" '{success: [range(128) | {request_put: {key: ("many/\($i)-\(.).failed/1700000000000000000" | @base64)}}]}' |
-			curl -sf -o /dev/null "${client[m1]}/v3/kv/txn" -d @- || fail "txn"
-	done
-	fires
-	app del many/ --prefix >/dev/null
-	quiet
-}
-
 # m3 runs only now and then, so its answers come late.
 CairnSlowNetwork() {
 	while kill -STOP "${process[m3]}" && sleep 0.7 && kill -CONT "${process[m3]}"; do sleep 0.05; done &
@@ -239,6 +128,120 @@ CairnDataCorrupt() {
 	want 200
 	fires
 	eventually ctl m1 alarm disarm >/dev/null
+	quiet
+}
+
+# The next ones use the functions of programs.sh. They come after those that count on the size of the database.
+CairnInstancesLost() {
+	app put settings/mode good >/dev/null
+	serve web1 web2 web3
+	all_serve 3
+	step "a deploy, a good rollout and a clean stop are no problem"
+	stop web1
+	all_serve 2
+	serve web1
+	all_serve 3
+	app put settings/mode better >/dev/null
+	app services web --wait >"$dir/out" 2>&1 || fail "$(cat "$dir/out")"
+	stop web3
+	all_serve 2
+	no_problem_so_far web
+
+	step "a killed instance is one"
+	kill9 web2
+	fires_once web
+	follow_doctor instances-lost vanished
+	serve web2
+	quiet
+	stop web1 web2
+	none_serves
+}
+
+CairnRolloutHalted() {
+	app put settings/mode good >/dev/null
+	serve web1 web2
+	all_serve 2
+	app put settings/mode bad >/dev/null
+	fires_once web
+	follow_doctor rollout-halted halted
+	app put settings/mode good >/dev/null
+	quiet
+	stop web1 web2
+	none_serves
+}
+
+CairnJobFailed() {
+	app lock --once-per 24h jobs/good -- true
+	app lock --once-per 24h jobs/backup -- sh -c 'exit 3' 2>/dev/null
+	fires_once jobs/backup
+	follow_doctor job-failed "exit status 3"
+
+	step "it neither ends nor doubles with a new leader, or without one"
+	local first second
+	first=$(await_leader)
+	kill9 "$first"
+	eventually other_leader "$first" || fail "there is no new leader"
+	second=$(await_leader)
+	evaluated_with 'count(cairn_programs_known == 1) == 2'
+	kill9 "$second"
+	evaluated_with 'max(cairn_programs_known) == 0'
+	start "$first" "$second"
+	evaluated_with 'count(cairn_programs_known == 1) == 3'
+	fires_once jobs/backup
+	finds "changes(ALERTS_FOR_STATE{alertname='$alert'}[1h]) == 0" || fail "it has begun anew"
+	no_problem_so_far jobs/good
+	app del jobs/backup.last-run >/dev/null
+	quiet
+}
+
+CairnJobOverdue() {
+	app lock --once-per 1s jobs/tick -- true
+	fires_once jobs/tick
+	follow_doctor job-overdue overdue
+	app del jobs/tick.last-run >/dev/null
+	quiet
+}
+
+CairnJobHangs() {
+	background hanging lock --once-per 1s jobs/import -- sleep "$PATIENCE"
+	fires_once jobs/import
+	follow_doctor job-hangs hangs
+	stop hanging
+	app del jobs/import.last-run >/dev/null
+	quiet
+}
+
+# The ID of a task is the time at which it was added.
+CairnTasksOld() {
+	app queue add queues/new task >/dev/null
+	app queue pause queues/paused >/dev/null
+	for queue in paused mails; do app put "queues/$queue/$(date -d '-61 minutes' +%s%N)" task >/dev/null; done
+	fires_once queues/mails
+	follow_doctor tasks-old waiting
+	no_problem_so_far 'queues/(new|paused)'
+	background worker queue work queues/mails -- true
+	quiet
+	stop worker
+}
+
+CairnTasksSetAside() {
+	app queue add queues/bills task >/dev/null
+	background worker queue work queues/bills --attempts 1 -- false
+	fires_once queues/bills
+	stop worker
+	follow_doctor tasks-set-aside "exit status 1"
+	app queue retry queues/bills --all >/dev/null
+	quiet
+}
+
+# More queues have a problem than the metrics have room for.
+CairnProgramsUnknown() {
+	for i in {1..79}; do
+		jq -n --arg i "$i" '{success: [range(128) | {request_put: {key: ("many/\($i)-\(.).failed/1700000000000000000" | @base64)}}]}' |
+			curl -sf -o /dev/null "${client[m1]}/v3/kv/txn" -d @- || fail "txn"
+	done
+	fires
+	app del many/ --prefix >/dev/null
 	quiet
 }
 

@@ -24,6 +24,7 @@ all_serve() {
 	eventually finds "min(cairn_service_instances{name='web',state='healthy'}) == $1 and max(cairn_service_listed_instances{name='web'}) == $1" ||
 		fail "web does not have $1 instances: $(app services web)"
 }
+none_serves() { eventually finds "max(cairn_service_listed_instances{name='web'}) == 0" || fail "web still has instances"; }
 
 # evaluated_with EXPRESSION: waits until it finds something, and until the rules have run twice after that.
 evaluated_with() {

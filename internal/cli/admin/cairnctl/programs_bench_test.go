@@ -96,7 +96,8 @@ func benchmarkPrograms(b *testing.B, jobs, others int) {
 	for name, call := range map[string]func() string{
 		"scrape": scrape,
 		"route": func() string {
-			return body(http.Post(endpoint+"/cairn/v1/inspect/overview", "", strings.NewReader("{}")))
+			return body(http.Post(endpoint+"/cairn/v1/inspect/overview", "application/json",
+				strings.NewReader("{}")))
 		},
 		"doctor": func() string {
 			var out strings.Builder
