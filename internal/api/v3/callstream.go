@@ -76,17 +76,16 @@ func (c *callStreams) serve(st grpc.ServerStream) error {
 	ends, reason := st.Context().Done(), st.Context().Err
 	st = st.(*countedStream).ServerStream
 	calls := &streamCalls{callStreams: c, ctx: st.Context(), st: st,
-		places: make(chan struct{}, places), ended: make(chan struct{})}
+		places: make(chan struct{}, places), ends: ends, ended: make(chan struct{}),
+		next: make(chan callstream.Call)}
 	if err := st.SendMsg(answers{}); err != nil {
 		return err
 	}
 	rpc.SendDirectly(st) // answer gathers what is ready
 	received := make(chan error, 1)
 	go func() { received <- calls.receive() }()
-	var err error
-	select {
-	case err = <-received:
-	case <-ends:
+	err := calls.handleUntil(received)
+	if err == errStreamEnded {
 		err = status.FromContextError(reason()).Err() // the interceptor knows if the server stops
 	}
 	calls.end()
@@ -101,8 +100,10 @@ type streamCalls struct {
 	*callStreams
 	ctx    context.Context
 	st     grpc.ServerStream
-	places chan struct{} // an element for each call without a sent answer
-	ended  chan struct{} // closed when no more calls may begin
+	places chan struct{}        // an element for each call without a sent answer
+	ends   <-chan struct{}      // closed when the server stops, or the client has gone
+	ended  chan struct{}        // closed when no more calls may begin
+	next   chan callstream.Call // to the goroutine of the stream, while that has no call
 
 	begin sync.RWMutex // held for reading while a call begins
 	busy  sync.WaitGroup
@@ -113,6 +114,21 @@ type streamCalls struct {
 	buf     []byte // answers that wait
 	n       int    // number of them
 	sending bool   // a goroutine sends them
+}
+
+// handleUntil handles one call at a time, until the stream ends. Its stack has grown already, while
+// a new goroutine would spend a quarter of its time on that.
+func (s *streamCalls) handleUntil(received <-chan error) error {
+	for {
+		select {
+		case call := <-s.next:
+			s.handle(call)
+		case err := <-received:
+			return err
+		case <-s.ends:
+			return errStreamEnded
+		}
+	}
 }
 
 // end waits until the calls that have begun have their answers.
@@ -148,20 +164,31 @@ var errStreamEnded = status.Error(codes.Unavailable, "cairn: the stream of calls
 func (s *streamCalls) start(call callstream.Call) error {
 	select {
 	case s.places <- struct{}{}:
+	case <-s.ends:
+		return errStreamEnded
 	case <-s.ended:
 		return errStreamEnded
 	}
 	s.begin.RLock()
 	defer s.begin.RUnlock()
 	select {
+	case <-s.ends: // handleUntil may be busy with a call
+		return errStreamEnded
 	case <-s.ended:
 		return errStreamEnded
 	default:
 	}
 	call.Request = bytes.Clone(call.Request) // a call that waits must not hold the whole message
-	s.busy.Go(func() { s.handle(call) })
+	select {
+	case s.next <- call:
+	default:
+		s.spawn(call)
+	}
 	return nil
 }
+
+// spawn is a function of its own, so that only a call with a new goroutine moves to the heap.
+func (s *streamCalls) spawn(call callstream.Call) { s.busy.Go(func() { s.handle(call) }) }
 
 func (s *streamCalls) handle(call callstream.Call) {
 	m := &s.methods[call.Method]

@@ -71,3 +71,29 @@ func TestCallStreamHasBounds(t *testing.T) {
 	_, err := s.openCalls(t)
 	require.ErrorContains(t, err, "too many requests")
 }
+
+// The goroutine of the stream takes a call only while it has none.
+func TestACallThatWaitsHoldsUpNeitherLaterCallsNorItsOwnAnswerAtTheEnd(t *testing.T) {
+	m := newMember(t)
+	m.addUsers(t)
+	st, err := newSite(t, m).openCalls(t)
+	require.NoError(t, err)
+	nextCode := func() (code codes.Code) {
+		var b []byte
+		require.NoError(t, st.RecvMsg(&b))
+		require.NoError(t, callstream.Answers(b, func(a callstream.Answer) {
+			code = codes.Code(a.Code)
+		}))
+		return code
+	}
+	m.mu.Lock() // no write gets its result
+	require.NoError(t, st.SendMsg(encodeCall(callstream.Put, []byte("\x0a\x03a/x"))))
+	for range 3 {
+		require.NoError(t, st.SendMsg(encodeCall(callstream.Put, []byte("\x0a\x03z/x"))))
+		require.Equal(t, codes.PermissionDenied, nextCode())
+	}
+	require.NoError(t, st.CloseSend())
+	m.mu.Unlock()
+	require.Equal(t, codes.OK, nextCode())
+	require.ErrorIs(t, st.RecvMsg(new([]byte)), io.EOF)
+}
