@@ -21,15 +21,15 @@ func TestWhoDoesTheChores(t *testing.T) {
 		circumstances
 		own chores
 	}{
-		"entries at a follower":     {both, quick(entryReader, false), both},
-		"nothing to do":             {none, quick(entryReader, false), none},
-		"a slow log":                {both, circumstances{by: entryReader, quickMachine: true}, apply},
-		"a slow machine":            {both, circumstances{by: entryReader, quickLog: true}, write},
-		"heartbeats at a follower":  {both, quick(messageReader, false), none},
-		"responses at the leader":   {both, quick(messageReader, true), apply},
-		"a slow machine of leader":  {apply, circumstances{by: messageReader, leads: true}, none},
-		"after the last write":      {apply, quick(afterWrite, true), apply},
-		"after a write, with a new": {both, quick(afterWrite, true), none},
+		"entries":               {both, quick(entryReader, false), both},
+		"nothing to do":         {none, quick(entryReader, false), none},
+		"a slow log":            {both, circumstances{by: entryReader, quickMachine: true}, apply},
+		"a slow machine":        {both, circumstances{by: entryReader, quickLog: true}, write},
+		"follower's heartbeats": {both, quick(messageReader, false), none},
+		"responses":             {both, quick(messageReader, true), apply},
+		"a slow leader":         {apply, circumstances{by: messageReader, leads: true}, none},
+		"after the last write":  {apply, quick(afterWrite, true), apply},
+		"before the next write": {both, quick(afterWrite, true), none},
 	} {
 		require.Equal(t, c.own, shareOf(c.all, c.circumstances), name)
 	}
