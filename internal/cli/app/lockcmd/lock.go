@@ -64,6 +64,12 @@ expires. If the key is deleted, they get SIGKILL at once.`,
 			r.signals.StopsOnly = asEtcd(a) || len(r.command) == 0
 			ctx, stop := a.Interruptible(cmd.Context())
 			defer stop()
+			r.supervisor = &supervise.Supervisor{Stdout: a.Stdout, Stderr: a.Stderr,
+				Signals: r.signals}
+			defer r.supervisor.Close()
+			if len(r.command) > 0 {
+				r.supervisor.Start() // beside the requests for the lock
+			}
 			if r.period > 0 {
 				return lockOncePerPeriod(ctx, a, c, &r)
 			}

@@ -27,6 +27,7 @@ type lockRequest struct {
 
 	stopTimeout time.Duration
 	signals     *supervise.Signals
+	supervisor  *supervise.Supervisor
 }
 
 const ownLockHelp = `

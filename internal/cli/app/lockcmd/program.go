@@ -36,7 +36,8 @@ func runLocked(
 
 	c := supervise.Command{Args: r.command, Env: environOf(a, h), Stdin: a.Stdin,
 		PassesInput: !asEtcd(a), Stdout: a.Stdout, Stderr: a.Stderr, Signals: r.signals,
-		Stop: ctx.Done(), StopTimeout: r.stopTimeout, Lease: h.session, Lost: h.Context().Done()}
+		Stop: ctx.Done(), StopTimeout: r.stopTimeout, Lease: h.session, Lost: h.Context().Done(),
+		Supervisor: r.supervisor}
 	started := time.Now()
 	result := c.Run()
 	lost := result.Expired || h.Lost()

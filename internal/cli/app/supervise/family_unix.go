@@ -26,7 +26,7 @@ func newFamily() *family {
 		reaper.Lock()
 		defer reaper.Unlock()
 		if !reap() {
-			f.strangers = childrenByParent()[os.Getpid()]
+			f.strangers = processTree()(os.Getpid())
 		}
 	}
 	return f
@@ -44,13 +44,13 @@ func (f *family) refresh() {
 	maps.DeleteFunc(f.members, func(pid int, _ bool) bool {
 		return unix.Kill(pid, 0) == unix.ESRCH
 	})
-	children := childrenByParent()
+	childrenOf := processTree()
 	next := slices.Collect(maps.Keys(f.members))
 	if reapsAll() {
 		next = append(next, os.Getpid())
 	}
 	for ; len(next) > 0; next = next[1:] {
-		for _, pid := range children[next[0]] {
+		for _, pid := range childrenOf(next[0]) {
 			if !f.members[pid] && !slices.Contains(f.strangers, pid) {
 				f.members[pid], next = true, append(next, pid)
 			}

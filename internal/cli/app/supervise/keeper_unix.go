@@ -38,9 +38,12 @@ type program struct {
 
 // order is a message to a keeper. It has one field.
 type order struct {
+	Start *program       `json:",omitempty"` // only for a supervisor
 	Lease *deadlines     `json:",omitempty"`
 	Stop  *stopCause     `json:",omitempty"`
 	Pass  syscall.Signal `json:",omitempty"`
+
+	input *os.File // of Start; it may be nil
 }
 
 // systemClock returns a monotonic time that all processes share. So deadlines are still right if

@@ -30,6 +30,8 @@ type Result struct {
 	Outside bool
 	Killed  bool // a process has outlasted the stop timeout
 	Expired bool // the program was stopped because the lease was lost, or not renewed in time
+
+	startup time.Duration // that has passed before a supervisor has started the program
 }
 
 // Done reports whether the program has done its work.

@@ -24,6 +24,19 @@ func hasTerminal() bool              { return false }
 func systemStartBytes() int          { return math.MaxInt32 }
 func caughtSignals(bool) []os.Signal { return []os.Signal{os.Interrupt, syscall.SIGTERM} }
 
+// Supervisor does nothing here.
+type Supervisor struct {
+	Stdout  io.Writer
+	Stderr  io.Writer
+	Signals *Signals
+}
+
+// Start does nothing here.
+func (*Supervisor) Start() {}
+
+// Close does nothing here.
+func (*Supervisor) Close() {}
+
 // Run returns when the program has ended.
 func (c *Command) Run() Result {
 	cmd := exec.Command(c.Args[0], c.Args[1:]...)

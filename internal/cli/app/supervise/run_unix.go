@@ -12,10 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+var errNoHelpers = errors.New("this program has not called supervise.Main")
+
 // Run returns when the program has ended. A process runs one program at a time.
 func (c *Command) Run() Result {
 	if !hasHelpers {
-		return NotStarted(errors.New("this program has not called supervise.Main"))
+		return NotStarted(errNoHelpers)
 	}
 	path, err := Find(c.Args[0])
 	if err != nil {

@@ -196,7 +196,7 @@ func (s *Signals) Settle(r Result, started time.Time) Result {
 		return r
 	}
 	ended := time.Now()
-	time.Sleep(min(doubtWindow, ended.Sub(started)))
+	time.Sleep(min(doubtWindow, ended.Sub(started)-r.startup))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.Signaled = r.Signaled || (s.stop != 0 && s.stopAt.After(ended.Add(-doubtWindow)))

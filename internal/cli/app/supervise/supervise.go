@@ -62,6 +62,9 @@ type Command struct {
 	Lease Lease           // nil if the program needs none
 	Lost  <-chan struct{} // closed to kill it: another process may have the lock already
 
+	// Supervisor may be nil. A program that needs one then gets its own.
+	Supervisor *Supervisor
+
 	// Ended, if it is set, is called as soon as the first process of a Server has ended.
 	Ended func()
 }

@@ -6,92 +6,138 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
+	"net"
 	"os/exec"
-	"os/signal"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// The link between the caller and the supervisor carries JSON: a program and then orders in one
-// direction, and reports in the other. Both are the same build, so it needs no version.
+// Supervisor is the caller's side of the second process. To start that takes longer than a short
+// program runs. So a caller can start it early, and keep it for one program after the other.
+//
+// It leaves the caller's session with its first program, so each further one must be Shielded.
+type Supervisor struct {
+	Stdout  io.Writer // of all its programs
+	Stderr  io.Writer
+	Signals *Signals
 
-// report is a message of the supervisor. The last one has the result.
-type report struct {
-	Result
-	Early bool // the first process of a server has ended
+	process *supervisorProcess // nil if none runs
+}
+
+type supervisorProcess struct {
+	link    *net.UnixConn
+	reports *json.Decoder
+	exit    <-chan syscall.WaitStatus
+	orphans *family // in case it is killed
+	pid     int
+}
+
+// Start does not wait until the process is ready. Run calls it, too, and reports its failure.
+func (s *Supervisor) Start() { _ = s.start() }
+
+func (s *Supervisor) start() error {
+	if s.process != nil && len(s.process.exit) > 0 { // the next program is not to blame for that
+		s.forget()
+	}
+	if s.process != nil {
+		return nil
+	}
+	if !hasHelpers {
+		return errNoHelpers
+	}
+	self, err := ownProgram()
+	if err != nil {
+		return err
+	}
+	link, theirs, err := newLink()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = theirs.Close() }()
+	defer s.Signals.whileStarting()()
+	p := &supervisorProcess{link: link, reports: json.NewDecoder(link), orphans: newFamily()}
+	// The link is the standard input, because other descriptors may belong to the user.
+	p.pid, p.exit, err = startChild(&exec.Cmd{Path: self, Args: []string{supervisorName},
+		Env: []string{}, Stdin: theirs, Stdout: s.Stdout, Stderr: s.Stderr})
+	if err != nil {
+		_ = link.Close()
+		return err
+	}
+	s.process = p
+	return nil
+}
+
+// Close ends the process. Call it while no program runs.
+func (s *Supervisor) Close() {
+	if p := s.process; p != nil {
+		if len(p.exit) == 0 { // it has nothing to clean up, and may be suspended or still start
+			_ = unix.Kill(p.pid, unix.SIGKILL)
+		}
+		<-p.exit
+		s.forget()
+	}
+}
+
+func (s *Supervisor) forget() {
+	_ = s.process.link.Close()
+	s.process = nil
 }
 
 func (c *Command) keepInSupervisor(p program, orders <-chan order) Result {
-	orphans := newFamily() // in case the supervisor is killed
-	exit, link, err := c.startSupervisor()
-	if err != nil {
+	s, called := c.Supervisor, systemClock()
+	if s == nil {
+		s = &Supervisor{Stdout: c.Stdout, Stderr: c.Stderr, Signals: c.Signals}
+		defer s.Close()
+	}
+	if err := s.start(); err != nil {
 		return NotStarted(fmt.Errorf("cannot start the supervisor of the command: %w", err))
 	}
-	defer func() { _ = link.Close() }()
-	ended := make(chan Result, 1)
-	go func() {
-		r, unread := c.readResult(link)
-		if status := <-exit; unread != nil {
-			orphans.kill()
-			r = Result{Code: 1, Signaled: true, Outside: true,
-				Failure: "the supervisor has ended: " + Result{}.ended(status).Failure}
-		}
-		ended <- r
-	}()
-
-	messages := json.NewEncoder(link)
-	_ = messages.Encode(p) // a write fails if the supervisor has ended
-	for {
-		select {
-		case o := <-orders:
-			_ = messages.Encode(o)
-		case r := <-ended:
-			return r
-		}
+	process := s.process
+	if len(process.orphans.strangers) > 0 { // a daemon may have left further ones meanwhile
+		process.orphans = newFamily()
 	}
+
+	// A write fails if the supervisor has ended. The read of its report then fails, too.
+	_ = sendOrder(process.link, order{Start: &p}, c.input())
+	ended, sent := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(sent)
+		for {
+			select {
+			case o := <-orders:
+				_ = sendOrder(process.link, o, nil)
+			case <-ended:
+				return
+			}
+		}
+	}()
+	r, err := c.readReport(process.reports)
+	close(ended)
+	<-sent // no order of this program may reach the next one
+
+	r.startup = r.Began - called
+	if err == nil && !r.Last {
+		return r.Result
+	}
+	s.forget()
+	if status := <-process.exit; err != nil {
+		process.orphans.kill()
+		return Result{Code: 1, Signaled: true, Outside: true,
+			Failure: "the supervisor has ended: " + Result{}.ended(status).Failure}
+	}
+	return r.Result
 }
 
-func (c *Command) readResult(link io.Reader) (Result, error) {
-	for reports := json.NewDecoder(link); ; c.firstHasEnded() {
+// readReport returns the report that has the result.
+func (c *Command) readReport(reports *json.Decoder) (report, error) {
+	for ; ; c.firstHasEnded() {
 		var r report
 		if err := reports.Decode(&r); err != nil || !r.Early {
-			return r.Result, err
+			return r, err
 		}
 	}
-}
-
-// startSupervisor connects link to the supervisor's standard input. Other descriptors may belong to
-// the user.
-func (c *Command) startSupervisor() (exit <-chan syscall.WaitStatus, link *os.File, _ error) {
-	self, err := ownProgram()
-	if err != nil {
-		return nil, nil, err
-	}
-	syscall.ForkLock.RLock()
-	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0)
-	if err == nil {
-		unix.CloseOnExec(fds[0])
-		unix.CloseOnExec(fds[1])
-	}
-	syscall.ForkLock.RUnlock()
-	if err != nil {
-		return nil, nil, err
-	}
-	link, theirs := os.NewFile(uintptr(fds[0]), "link"), os.NewFile(uintptr(fds[1]), "link")
-	defer func() { _ = theirs.Close() }()
-	if err = sendInput(link, c.input()); err == nil {
-		defer c.Signals.whileStarting()()
-		_, exit, err = startChild(&exec.Cmd{Path: self, Args: []string{supervisorName},
-			Env: []string{}, Stdin: theirs, Stdout: c.Stdout, Stderr: c.Stderr})
-	}
-	if err != nil {
-		_ = link.Close()
-		return nil, nil, err
-	}
-	return exit, link, nil
 }
 
 // kill returns when no process of the family is left.
@@ -100,65 +146,4 @@ func (f *family) kill() {
 		f.signal(unix.SIGKILL)
 		time.Sleep(stoppingPoll)
 	}
-}
-
-// runSupervisor is the main function of the supervisor.
-func runSupervisor() {
-	reports := json.NewEncoder(os.Stdin)
-	result := supervise(func() { _ = reports.Encode(report{Early: true}) })
-	_ = reports.Encode(report{Result: result}) // the caller may be dead
-}
-
-func supervise(firstHasEnded func()) Result {
-	stops := []os.Signal{unix.SIGINT, unix.SIGQUIT, unix.SIGTERM}
-	if !hangupIgnored { // the program inherits that, as nohup wants
-		stops = append(stops, unix.SIGHUP)
-	}
-	witnessed := make(chan os.Signal, 1)
-	signal.Notify(witnessed, stops...)
-	// Only the caller stops the program. Nor must a closed stderr, or the watchdog of systemd, end
-	// this process.
-	signal.Notify(make(chan os.Signal, 1), append(stops, unix.SIGPIPE, unix.SIGABRT)...)
-	nameProcess(supervisorName)
-
-	k := &keeper{stdout: os.Stdout, stderr: os.Stderr, firstHasEnded: firstHasEnded}
-	input, err := receiveInput(os.Stdin)
-	messages := json.NewDecoder(os.Stdin)
-	if err == nil {
-		err = messages.Decode(&k.program)
-	}
-	switch {
-	case err != nil:
-		return NotStarted(fmt.Errorf("cannot pass the command on to its supervisor: %w", err))
-	case systemClock() >= k.Lease.TermAt:
-		return Result{Expired: true, NotStarted: true}
-	}
-	err = k.start(input)
-	_ = input.Close() // it may be nil
-	if err != nil {
-		return NotStarted(err)
-	}
-	// The program may stay in the caller's process group, and so has the terminal whenever the
-	// caller has it. This process must outlive a kill of that group.
-	_, _ = unix.Setsid() // it fails only for the leader of a process group
-	r := k.keep(receiveOrders(messages))
-	signal.Stop(witnessed) // it waits for a signal that is being delivered
-	r.Outside = len(witnessed) > 0
-	r.Signaled = r.Signaled || r.Outside
-	return r
-}
-
-func receiveOrders(messages *json.Decoder) <-chan order {
-	orders := make(chan order)
-	go func() { // ends with the process
-		defer close(orders)
-		for {
-			var o order
-			if messages.Decode(&o) != nil {
-				return
-			}
-			orders <- o
-		}
-	}()
-	return orders
 }

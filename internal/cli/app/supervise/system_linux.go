@@ -70,10 +70,36 @@ func tieGroup(group int) (untie func()) {
 	}
 }
 
-func childrenByParent() map[int][]int {
-	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
-		return nil // there is no /proc, or it has the IDs of another namespace
+// processTree returns a function that finds the children of a process.
+func processTree() (childrenOf func(pid int) []int) {
+	self := strconv.Itoa(os.Getpid())
+	if seen, _ := os.Readlink("/proc/self"); seen != self {
+		return func(int) []int { return nil } // there is no /proc, or that of another namespace
 	}
+	if _, err := os.Stat("/proc/self/task/" + self + "/children"); err == nil {
+		return listedChildren
+	}
+	children := childrenByParent() // the kernel was built without CONFIG_PROC_CHILDREN
+	return func(pid int) []int { return children[pid] }
+}
+
+// listedChildren reads the list of each thread, so other processes of the machine cost nothing.
+func listedChildren(pid int) (children []int) {
+	folder := "/proc/" + strconv.Itoa(pid) + "/task/"
+	threads, _ := os.ReadDir(folder) // the process may have ended
+	for _, thread := range threads {
+		list, _ := os.ReadFile(folder + thread.Name() + "/children")
+		for word := range bytes.FieldsSeq(list) {
+			if child, err := strconv.Atoi(string(word)); err == nil {
+				children = append(children, child)
+			}
+		}
+	}
+	return children
+}
+
+// childrenByParent reads each process of the machine.
+func childrenByParent() map[int][]int {
 	children := map[int][]int{}
 	entries, _ := os.ReadDir("/proc")
 	for _, e := range entries {

@@ -36,7 +36,8 @@ func systemStartBytes() int {
 	return int(limit)
 }
 
-func childrenByParent() map[int][]int {
+// processTree returns a function that finds the children of a process.
+func processTree() (childrenOf func(pid int) []int) {
 	children := map[int][]int{}
 	ps := exec.Command("/bin/ps", "-A", "-o", "pid=", "-o", "ppid=")
 	out, _ := ps.Output() // without it, only the command is known
@@ -46,5 +47,5 @@ func childrenByParent() map[int][]int {
 			children[parent] = append(children[parent], pid)
 		}
 	}
-	return children
+	return func(pid int) []int { return children[pid] }
 }
