@@ -135,6 +135,14 @@ func (t *Task) Done(ctx context.Context, ops ...client.Op) error {
 	return err
 }
 
+// EndInBackground calls end in a new goroutine, so that the loop can go on with the next task. end
+// must soon call Done, Release, GiveBack or SetAside. The loop keeps its lease for that: it does not
+// return before end has.
+func (t *Task) EndInBackground(end func()) {
+	t.end()
+	t.w.background.Go(end)
+}
+
 // commit carries out ops if this process still has the task.
 func (t *Task) commit(ctx context.Context, ops ...client.Op) error {
 	resp, err := t.w.q.Client.Txn(ctx).If(t.guard).Then(ops...).Commit()

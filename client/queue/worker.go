@@ -3,6 +3,7 @@ package queue
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,8 +26,9 @@ type worker struct {
 	foreign *foreignKeys
 	pauses  *pauseNotes
 
-	swept     bool                   // it has called sweepFailures
-	sweepFrom atomic.Pointer[string] // the ID at which prepareAside goes on
+	background sync.WaitGroup         // see EndInBackground
+	swept      bool                   // it has called sweepFailures
+	sweepFrom  atomic.Pointer[string] // the ID at which prepareAside goes on
 }
 
 func newWorker(q Queue, s *concurrency.Session, foreign *foreignKeys, pauses *pauseNotes) *worker {
@@ -37,6 +39,7 @@ func newWorker(q Queue, s *concurrency.Session, foreign *foreignKeys, pauses *pa
 // work hands out tasks. It returns nil if the program has left its loop.
 func (w *worker) work(ctx context.Context, yield func(*Task, error) bool) error {
 	defer func() { _ = session.End(w.s) }() // this, or the expiry, gives back what is not done
+	defer w.background.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(w.s.Ctx(), cancel)()

@@ -128,3 +128,19 @@ func TestATaskCostsTheSameAfterManyFailures(t *testing.T) {
 	require.Less(t, afterMany, afterFew*11/10)
 	require.Less(t, afterMany, 2*fresh, "it also reads the counters")
 }
+
+func TestAWorkerKeepsItsLeaseForATaskThatEndsInTheBackground(t *testing.T) {
+	tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
+		take, leave := s.queueWorker(s.mails("first", "second"))
+		first, result := take(), make(chan error, 1)
+		first.EndInBackground(func() {
+			time.Sleep(time.Minute)
+			result <- first.Done(s.ctx)
+		})
+		require.NoError(t, take().Done(s.ctx))
+		require.Empty(t, result)
+		leave()
+		require.NoError(t, <-result)
+		require.Zero(t, s.count("mails"))
+	})
+}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -18,9 +17,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
-
-// largestTask bounds what add reads. A member refuses much less by default.
-const largestTask = 64 << 20
 
 // Command returns the command.
 func Command(a *frame.Session) *cobra.Command {
@@ -70,59 +66,6 @@ func namingForeignKeys(ctx context.Context, a *frame.Session) context.Context {
 			a.Note("Further keys that are no tasks are left alone, too, and are not named.")
 		}
 	})
-}
-
-func addCommand(a *frame.Session) *cobra.Command {
-	return &cobra.Command{
-		Use:   "add NAME [TASK]",
-		Short: "Adds a task",
-		Long:  "Adds a task to a queue. Without TASK, all of the standard input is one task.",
-		Example: `  cairn queue add queues/mails 'mail to anna'
-  cairn queue add queues/mails <mail.json`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 1 && len(args) != 2 {
-				return frame.BadArgs("name the queue and one task, as in: "+
-					"%s queue add mails 'mail to anna'", a.ProgramName())
-			}
-			task, err := taskOf(args[1:], a.Stdin)
-			if err != nil {
-				return err
-			}
-			return withQueue(a, cmd, frame.TextOnly, args[0],
-				func(ctx context.Context, q queue.Queue) error { return add(ctx, a, q, task) })
-		},
-	}
-}
-
-func taskOf(args []string, input io.Reader) (string, error) {
-	if len(args) > 0 {
-		return args[0], nil
-	}
-	task, err := io.ReadAll(io.LimitReader(input, largestTask+1))
-	switch {
-	case err != nil:
-		return "", fmt.Errorf("read the task: %w", err)
-	case len(task) == 0: // the program before the pipe may have failed
-		return "", frame.BadArgs("the standard input is empty: give the task there, " +
-			"or behind the name of the queue")
-	case len(task) > largestTask:
-		return "", frame.BadArgs("the task has more than %s: store the data elsewhere, "+
-			"and add its address", words.Size(largestTask))
-	}
-	return string(task), nil
-}
-
-func add(ctx context.Context, a *frame.Session, q queue.Queue, task string) error {
-	_, err := frame.Pace(ctx, a, func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, q.Add(ctx, task)
-	})
-	if client.OutcomeUnknown(err) {
-		return fmt.Errorf("the task may or may not have been added: %w", err)
-	} else if err != nil {
-		return err
-	}
-	a.Say("OK")
-	return nil
 }
 
 func retryCommand(a *frame.Session) *cobra.Command {

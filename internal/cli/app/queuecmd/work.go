@@ -1,6 +1,7 @@
 package queuecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,10 @@ import (
 const (
 	defaultAttempts = 5
 	defaultTTL      = 15 // seconds, as in package queue
+
+	// watchDelay spares a short task the requests that watch its claim. They only find a claim that
+	// somebody has deleted: the supervisor itself knows when the lease ends.
+	watchDelay = 50 * time.Millisecond
 )
 
 // worker runs a command for one task after the other.
@@ -32,8 +37,12 @@ type worker struct {
 	ttl         int
 	stopTimeout time.Duration
 
-	environ []string // that the command inherits
-	signals *supervise.Signals
+	environ    []string // that the command inherits
+	signals    *supervise.Signals
+	supervisor *supervise.Supervisor
+	ends       *taskEnds
+
+	stoppedAtEarlier bool // the stop has given back a task that has run before
 }
 
 func workCommand(a *frame.Session) *cobra.Command {
@@ -86,16 +95,25 @@ does not, or gets a signal, the task goes back, and the attempt does not count.`
 // work returns nil when the user has stopped it.
 func (w *worker) work(ctx context.Context, q queue.Queue) error {
 	q.TTL = time.Duration(w.ttl) * time.Second
+	w.supervisor = &supervise.Supervisor{Stdout: w.Stdout, Stderr: w.Stderr, Signals: w.signals}
+	defer w.supervisor.Close()
 	if err := checkAccess(ctx, q); err != nil {
 		return unlessStopped(ctx, err)
 	}
+
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	w.ends = newTaskEnds(stop)
+	err := w.takeTasks(ctx, q)
+	return cmp.Or(w.ends.wait(), err)
+}
+
+func (w *worker) takeTasks(ctx context.Context, q queue.Queue) error {
 	for task, err := range q.Tasks(tellingOfPauses(ctx, w.Session, q.Name)) {
 		if err != nil {
 			return unlessStopped(ctx, err)
 		}
-		if err := w.handle(ctx, q, task); err != nil {
-			return fmt.Errorf("task %s: %w", words.Shown(task.ID), err)
-		}
+		w.handle(ctx, q, task)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -149,21 +167,44 @@ func endingOf(r supervise.Result, stopped, lastAttempt bool) ending {
 	return failed
 }
 
-// handle returns an error if the worker cannot go on.
-func (w *worker) handle(ctx context.Context, q queue.Queue, task *queue.Task) error {
-	var r supervise.Result
-	var end ending
+// handle runs a task. It returns when the next one may start, which can be before the end of this
+// one is stored.
+func (w *worker) handle(ctx context.Context, q queue.Queue, task *queue.Task) {
 	switch {
 	case ctx.Err() != nil:
-		end = givenBack
+		w.ends.add(task, func(func()) error {
+			return w.store(ctx, q, task, givenBack, "the worker stops")
+		})
 	case task.Attempts > w.attempts:
-		r.Failure, end = "its workers have died", setAside
+		w.ends.add(task, func(func()) error {
+			return w.store(ctx, q, task, setAside, "its workers have died")
+		})
 	default:
-		r = w.run(ctx, task)
-		end = endingOf(r, ctx.Err() != nil, task.Attempts == w.attempts)
-		task.Cause = reasonOf(r) // never the command's output, which may have secrets
+		started := time.Now()
+		r := w.run(ctx, task)
+		w.ends.add(task, func(awaitEarlier func()) error {
+			settled := w.signals.Settle(r, started.Add(-minDoubt))
+			awaitEarlier()
+			return w.conclude(ctx, q, task, settled)
+		})
+		if mayOverlap(r, task.Attempts, w.attempts) {
+			return
+		}
 	}
-	if err := w.store(ctx, q, task, end, reasonOf(r)); err != nil {
+	_ = w.ends.wait() // work returns the error
+}
+
+// conclude stores the end of a task that has run. The calls come in the order of the tasks.
+func (w *worker) conclude(
+	ctx context.Context, q queue.Queue, task *queue.Task, r supervise.Result,
+) error {
+	end, reason := endingOf(r, ctx.Err() != nil, task.Attempts == w.attempts), reasonOf(r)
+	if end == finished && w.stoppedAtEarlier { // else the earlier one would run last
+		end, reason = givenBack, "an earlier one runs again, and the tasks keep their order"
+	}
+	w.stoppedAtEarlier = end == givenBack && ctx.Err() != nil
+	task.Cause = reason // never the command's output, which may have secrets
+	if err := w.store(ctx, q, task, end, reason); err != nil {
 		return err
 	}
 	if r.NotStarted && !r.Expired { // each further task would meet the same cause
@@ -243,10 +284,11 @@ func (w *worker) run(ctx context.Context, task *queue.Task) supervise.Result {
 
 	owned, lose := context.WithCancel(context.WithoutCancel(ctx))
 	defer lose()
-	go func() {
+	defer context.AfterFunc(task.Session().Ctx(), lose)()
+	defer time.AfterFunc(watchDelay, func() {
 		task.AwaitLoss(owned)
 		lose()
-	}()
+	}).Stop()
 	defer context.AfterFunc(ctx, func() {
 		w.Note("The worker stops after task %s, which has %v to finish. A second signal stops it now.",
 			words.Shown(task.ID), w.stopTimeout)
@@ -256,8 +298,8 @@ func (w *worker) run(ctx context.Context, task *queue.Task) supervise.Result {
 	c := supervise.Command{Kind: supervise.Task, Args: w.args, Shielded: true, Stdin: input,
 		PassesInput: true, Stdout: w.Stdout, Stderr: w.Stderr, Signals: w.signals, Stop: ctx.Done(),
 		StopTimeout: w.stopTimeout, Lease: task.Session(), Lost: owned.Done(),
+		Supervisor: w.supervisor,
 		Env: slices.Concat(w.environ, []string{"CAIRN_TASK_ID=" + task.ID,
 			"CAIRN_TASK_ATTEMPT=" + strconv.Itoa(task.Attempts)})}
-	started := time.Now()
-	return w.signals.Settle(c.Run(), started)
+	return c.Run()
 }

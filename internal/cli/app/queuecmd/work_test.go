@@ -33,3 +33,11 @@ func TestWhatBecomesOfATask(t *testing.T) {
 		require.Equal(t, c.want, endingOf(c.result, c.stopped, c.last), c.why)
 	}
 }
+
+func TestOnlyASuccessWithAttemptsToSpareOverlapsTheNextTask(t *testing.T) {
+	require.True(t, mayOverlap(supervise.Result{}, 1, 2))
+	require.False(t, mayOverlap(supervise.Result{}, 1, 1))
+	require.False(t, mayOverlap(supervise.Result{}, 2, 5))
+	require.False(t, mayOverlap(supervise.Result{Code: 1}, 1, 5))
+	require.False(t, mayOverlap(supervise.Result{Signaled: true}, 1, 5))
+}

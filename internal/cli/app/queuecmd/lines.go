@@ -1,0 +1,186 @@
+package queuecmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/queue"
+	"github.com/cairn-kv/cairn/internal/base/textfile"
+	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+)
+
+// With these bounds, a batch fits into a request to a member with the default limits.
+const (
+	maxLineBytes = 1_000_000
+	batchTasks   = 100
+	batchBytes   = 256 << 10 // the task that passes it is the last one
+)
+
+// line is a task of "queue add --lines", or the error at which the input ends.
+type line struct {
+	number int // from 1
+	task   string
+	err    error
+}
+
+// readLines skips empty lines. It reads in the background, because a read may never return.
+func readLines(ctx context.Context, input io.Reader) <-chan line {
+	lines := make(chan line, batchTasks)
+	send := func(l line) {
+		select {
+		case lines <- l:
+		case <-ctx.Done():
+		}
+	}
+	go func() {
+		defer close(lines)
+		scanner, number := bufio.NewScanner(textfile.NewReader(input)), 1
+		scanner.Buffer(make([]byte, batchBytes), maxLineBytes+len("\r\n"))
+		scanner.Split(func(data []byte, atEnd bool) (int, []byte, error) {
+			// After an error, the rest may be a part of a line.
+			n, text, _ := bufio.ScanLines(data, atEnd && scanner.Err() == nil)
+			if len(text) > maxLineBytes {
+				return 0, nil, bufio.ErrTooLong
+			}
+			return n, text, nil
+		})
+		for ; ctx.Err() == nil && scanner.Scan(); number++ {
+			if task := scanner.Text(); task != "" {
+				send(line{number: number, task: task})
+			}
+		}
+		switch err := scanner.Err(); {
+		case errors.Is(err, bufio.ErrTooLong):
+			send(line{number: number, err: fmt.Errorf("line %d has more than %s: store its data "+
+				"elsewhere, and add their address", number, words.Size(maxLineBytes))})
+		case err != nil:
+			send(line{number: number, err: fmt.Errorf("read line %d: %w", number, err)})
+		}
+	}()
+	return lines
+}
+
+// nextBatch waits only for its first line, so the lines of a slow producer do not lie around. It is
+// empty at the end of the input. Only the last line of a batch can have an error.
+func nextBatch(ctx context.Context, lines <-chan line) (batch []line) {
+	for size := 0; len(batch) == 0 || (len(lines) > 0 && len(batch) < batchTasks); {
+		select {
+		case l, open := <-lines:
+			if !open {
+				return batch
+			}
+			batch, size = append(batch, l), size+len(l.task)
+		case <-ctx.Done():
+			return batch
+		}
+		if size >= batchBytes {
+			break
+		}
+	}
+	return batch
+}
+
+// lineAdder adds the lines in their order.
+type lineAdder struct {
+	*frame.Session
+	q        queue.Queue
+	added    int64
+	nextLine int       // the first one that is not surely added
+	nextID   time.Time // so the order holds if the clock is coarse, or goes back
+}
+
+func addLines(ctx context.Context, a *frame.Session, q queue.Queue) error {
+	adder := &lineAdder{Session: a, q: q, nextLine: 1}
+	defer func() { a.Say("Added %s.", words.Counted(adder.added, "task")) }()
+	lines := readLines(ctx, a.Stdin)
+	for {
+		batch := nextBatch(ctx, lines)
+		var unread error
+		switch last := len(batch) - 1; {
+		case ctx.Err() != nil:
+			adder.noteRest()
+			return ctx.Err()
+		case last < 0:
+			return nil
+		case batch[last].err != nil:
+			batch, unread = batch[:last], batch[last].err
+		}
+		if err := adder.add(ctx, batch); err != nil {
+			return err
+		}
+		if unread != nil {
+			adder.noteRest()
+			return unread
+		}
+	}
+}
+
+// add makes one transaction, or several if the member has lower limits. It never repeats one that
+// may have taken effect: workers may have ended those tasks, so no comparison could tell.
+func (l *lineAdder) add(ctx context.Context, batch []line) error {
+	for len(batch) > 0 {
+		firstKey, added, err := l.commit(ctx, batch)
+		tooLarge := errors.Is(err, rpctypes.ErrTooManyOps) ||
+			errors.Is(err, rpctypes.ErrRequestTooLarge) || status.Code(err) == codes.ResourceExhausted
+		switch first, last := batch[0].number, batch[len(batch)-1].number; {
+		case added:
+			l.added, l.nextLine = l.added+int64(len(batch)), last+1
+			return nil
+		case err == nil: // another producer has one of the IDs
+		case tooLarge && len(batch) > 1 && !client.RateLimited(err):
+			if err := l.add(ctx, batch[:len(batch)/2]); err != nil {
+				return err
+			}
+			batch = batch[len(batch)/2:]
+		case client.OutcomeUnknown(err):
+			l.Note("The lines %d to %d are all added, or none of them, and no later line is. "+
+				"They are added if this shows a put: %s", first, last,
+				l.Command("history", []string{firstKey}, ""))
+			return err
+		default:
+			l.noteRest()
+			return err
+		}
+	}
+	return nil
+}
+
+// commit returns added == false and no error if one of its IDs exists.
+func (l *lineAdder) commit(
+	ctx context.Context, batch []line,
+) (firstKey string, added bool, _ error) {
+	if now := time.Now().Round(0); now.After(l.nextID) {
+		l.nextID = now
+	}
+	key := func() string { return l.q.Name + "/" + keylayout.TaskID(l.nextID) }
+	firstKey = key()
+	var puts []client.Op
+	for _, line := range batch {
+		puts = append(puts, client.OpPut(key(), line.task))
+		l.nextID = l.nextID.Add(time.Nanosecond)
+	}
+	unused := client.Compare(client.Version(firstKey), "=", 0).WithRange(key())
+
+	// After Ctrl-C, it still waits for the response, so that the count is exact.
+	resp, err := frame.Pace(context.WithoutCancel(ctx), l.Session,
+		func(ctx context.Context) (*client.TxnResponse, error) {
+			return l.q.Client.Txn(ctx).If(unused).Then(puts...).Commit()
+		})
+	return firstKey, err == nil && resp.Succeeded, err
+}
+
+func (l *lineAdder) noteRest() {
+	l.Note("No line from line %d on is added. To skip the others next time, use: tail -n +%[1]d",
+		l.nextLine)
+}
