@@ -78,6 +78,7 @@ func scenes(p *Plan) []*scene {
 		smallProgramScene(),
 		smallGetScene(),
 		queueScene(p),
+		workerScene(p),
 		rolloutScene(p),
 		autopilotScene(p),
 		churnScene(p, p.ChurnKeys/10, 1), churnScene(p, p.ChurnKeys, 0.35),
