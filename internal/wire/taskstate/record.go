@@ -1,5 +1,16 @@
 // Package taskstate has the records that workers keep beside the tasks of a queue, and says what
-// follows from them for a task. It is pure. docs/format/queue.md describes the keys.
+// follows from them for a task. It is pure. The queue NAME has these keys:
+//
+//	NAME/ID                     a task
+//	NAME.taken/ID               its claim, with a lease: a Record, or BackoffClaim
+//	NAME.taken/attempts/ID      the number of its attempts
+//	NAME.taken/failures/ID      its last failure: a Record
+//	NAME.failed/ID              a task that is set aside
+//	NAME.taken/set-aside/ID     its last failure: a Record
+//	NAME.taken/paused/00...0    the pause of the queue: a Record
+//
+// The claims of cairn 0.10.0 are empty, and it writes no Record. testdata has the records that each
+// later release must read.
 package taskstate
 
 import (
