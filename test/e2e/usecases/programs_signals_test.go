@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -188,13 +189,15 @@ func TestAKillOfLockStopsItsProgramBeforeTheLeaseEnds(t *testing.T) {
 
 // A process manager may signal the worker just after the program. No test can hit that moment on a
 // busy machine, but a busy machine makes no wait shorter.
-func TestAWorkerWaitsForALateSignalBeforeItGoesOn(t *testing.T) {
+func TestAWorkerWaitsForALateSignalBeforeItEndsATask(t *testing.T) {
 	s := sceneWithSettings(t)
 	s.output("queue", "add", "mails", "first")
-	s.output("queue", "add", "mails", "second")
+	deletions := s.admin.Watch(testtime.Context(t), "mails/", clientv3.WithPrefix(),
+		clientv3.WithRev(1), clientv3.WithFilterPut())
 	s.bystander("queue", "work", "mails", "--ttl", bystanderSeconds, "--", "sh", "-c",
-		`if [ -e ended ]; then date +%s%N >begun; echo both; else sleep 0.1; date +%s%N >ended; fi`,
-	).says("both")
-	require.GreaterOrEqual(t, time.Duration(s.number("begun")-s.number("ended")),
+		`sleep 0.1; date +%s%N >ended`)
+	require.Len(t, (<-deletions).Events, 1)
+	deleted := time.Now()
+	require.GreaterOrEqual(t, deleted.Sub(time.Unix(0, int64(s.number("ended")))),
 		100*time.Millisecond)
 }
