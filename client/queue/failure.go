@@ -26,8 +26,8 @@ var machine = sync.OnceValue(func() string {
 
 // Failure says how an attempt has failed.
 type Failure struct {
-	// Cause is the Cause of the Task, or "unknown" if it had none. It is "worker lost" if the worker
-	// has died or left its loop. It is empty if no attempt has failed.
+	// Cause is the Cause of the Task, or "unknown" if it had none. It is "worker lost" if the
+	// worker has died or left its loop. It is empty if no attempt has failed.
 	Cause  string
 	Worker string    // the host name; empty if it is not known
 	Time   time.Time // zero if it is not known
@@ -41,7 +41,8 @@ func (q Queue) asideFailureKey(id string) string {
 
 // failure returns the record for a failure of this attempt.
 func (t *Task) failure() taskstate.Record {
-	return taskstate.Record{Worker: machine(), Time: time.Now(), Attempt: t.Attempts, Cause: t.Cause}
+	return taskstate.Record{Worker: machine(), Time: time.Now(), Attempt: t.Attempts,
+		Cause: t.Cause}
 }
 
 // deleteRecords deletes what the workers have noted about a task that leaves the queue.
@@ -102,8 +103,9 @@ func (q Queue) sweepFailures(ctx context.Context) error {
 		if err == nil && left.Get().Count > 0 {
 			noTask := client.Compare(client.Version(prefixes.tasks+taskIDs.from), "=", 0).
 				WithRange(prefixes.tasks + taskIDs.to)
-			_, err = q.Client.Txn(ctx).If(noTask).Then(client.OpDelete(prefixes.records+taskIDs.from,
-				client.WithRange(prefixes.records+taskIDs.to))).Commit()
+			sweep := client.OpDelete(prefixes.records+taskIDs.from,
+				client.WithRange(prefixes.records+taskIDs.to))
+			_, err = q.Client.Txn(ctx).If(noTask).Then(sweep).Commit()
 		}
 		// A worker that sets nothing aside needs no permission for those tasks.
 		if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {

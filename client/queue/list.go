@@ -125,7 +125,8 @@ func (l *listing) follow(ctx context.Context, prefix string) func(id string) *cl
 	return func(id string) *client.KeyValue {
 		for kv == nil || string(kv.Key[len(prefix):]) < id {
 			var err error
-			if kv, err, _ = next(); kv == nil {
+			kv, err, _ = next()
+			if kv == nil {
 				l.err = cmp.Or(l.err, err)
 				return nil
 			}

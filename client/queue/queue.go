@@ -136,8 +136,8 @@ func (t *Task) Done(ctx context.Context, ops ...client.Op) error {
 }
 
 // EndInBackground calls end in a new goroutine, so that the loop can go on with the next task. end
-// must soon call Done, Release, GiveBack or SetAside. The loop keeps its lease for that: it does not
-// return before end has.
+// must soon call Done, Release, GiveBack or SetAside. The loop keeps its lease for that: it does
+// not return before end has.
 func (t *Task) EndInBackground(end func()) {
 	t.end()
 	t.w.background.Go(end)

@@ -30,6 +30,9 @@ var manualAmendments = map[string][]manualAmendment{"0.10.0": {
 	{"commands_test.go", "strings.ReplaceAll(string(b), dir, readersDir)",
 		`strings.NewReplacer(dir, readersDir, " --endpoints http://"+client, "")` +
 			".Replace(string(b))"},
+	// The table of tasks has further columns before the task.
+	{"cookbook/queue.md", "TASK\n1799155200418230114  failed   -         mail to nobody",
+		"...\n1799155200418230114  failed   - ..."},
 	// The error names the new way to pass a variable on.
 	{"guide/run.md", "key, and set that variable where you start the program",
 		"key, or pass it on with --allow PATH"},

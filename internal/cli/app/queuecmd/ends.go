@@ -16,8 +16,8 @@ import (
 // keep their order.
 
 const (
-	// minDoubt is added to the time that a task has run. A busy worker has a task at each moment, so
-	// each signal meets one, however short it is.
+	// minDoubt is added to the time that a task has run. A busy worker has a task at each moment,
+	// so each signal meets one, however short it is.
 	minDoubt = 10 * time.Millisecond
 	// maxUnstored bounds the tasks that have succeeded, and would run again after a crash.
 	maxUnstored = 8

@@ -132,7 +132,8 @@ func (l *lineAdder) add(ctx context.Context, batch []line) error {
 	for len(batch) > 0 {
 		firstKey, added, err := l.commit(ctx, batch)
 		tooLarge := errors.Is(err, rpctypes.ErrTooManyOps) ||
-			errors.Is(err, rpctypes.ErrRequestTooLarge) || status.Code(err) == codes.ResourceExhausted
+			errors.Is(err, rpctypes.ErrRequestTooLarge) ||
+			status.Code(err) == codes.ResourceExhausted
 		switch first, last := batch[0].number, batch[len(batch)-1].number; {
 		case added:
 			l.added, l.nextLine = l.added+int64(len(batch)), last+1

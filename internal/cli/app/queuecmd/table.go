@@ -56,7 +56,8 @@ func (t *table) add(e queue.Entry) {
 		failure += " on " + e.LastFailure.Worker
 	}
 	t.rows = append(t.rows, strings.Join([]string{words.Shown(e.ID), string(e.State), attempts,
-		t.age(e.Added), cell(cmp.Or(worker, "-")), cell(cmp.Or(failure, "-")), cell(e.Value)}, "\t"))
+		t.age(e.Added), cell(cmp.Or(worker, "-")), cell(cmp.Or(failure, "-")),
+		cell(e.Value)}, "\t"))
 }
 
 func cell(text string) string {
