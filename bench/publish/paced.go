@@ -11,10 +11,17 @@ import (
 var pacedMetrics = []report.Metric{report.CPUPerSecond, report.Memory, report.Private,
 	report.PageCache, report.P99, report.RenewalP99}
 
+// curveMetrics are those of the sizes between and beyond the usual ones.
+var curveMetrics = []report.Metric{report.CPUPerSecond, report.RenewalP99}
+
 var pacedRows = []row{
 	show("paced: 100 puts", "100 puts and 100 gets a second", pacedMetrics[:5]...),
 	show("paced: a registry of 200 i", "a registry of 200 instances", pacedMetrics...),
+	show("paced: a registry of 500 i", "a registry of 500 instances", curveMetrics...),
+	show("paced: a registry of 1000 i", "a registry of 1,000 instances", curveMetrics...),
+	show("paced: a registry of 1500 i", "a registry of 1,500 instances", curveMetrics...),
 	show("paced: a registry of 2000 i", "a registry of 2,000 instances", pacedMetrics...),
+	show("paced: a registry of 5000 i", "a registry of 5,000 instances", curveMetrics...),
 	show("paced: Kubernetes with 100 n", "Kubernetes with 100 nodes", pacedMetrics[:5]...),
 	show("paced: Kubernetes with 2000 n", "Kubernetes with 2,000 nodes", pacedMetrics[:5]...),
 }
@@ -34,7 +41,11 @@ func (v *view) addPaced(run *report.Report) {
 	for _, r := range pacedRows {
 		p := pacedLine{Label: r.label}
 		for _, m := range pacedMetrics {
-			p.Cells = append(p.Cells, line{r.label, r.figure(run, m)})
+			cell := line{Label: r.label}
+			if slices.Contains(r.metrics, m) {
+				cell.Figure = r.figure(run, m)
+			}
+			p.Cells = append(p.Cells, cell)
 		}
 		if len(p.Lines()) == 0 {
 			v.Missing = append(v.Missing, r.label)

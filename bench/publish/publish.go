@@ -137,6 +137,7 @@ type view struct {
 	LaterRuns []laterRun
 
 	CompactionReads []line
+	GRPCServer      []line
 
 	JoinWindow *report.Figure
 }
@@ -155,6 +156,11 @@ func viewOf(run *report.Report) view {
 	for _, r := range []row{smallCompaction, largeCompaction} {
 		if f := r.figure(run, report.ReadBytes); f != nil {
 			v.CompactionReads = append(v.CompactionReads, line{r.label, f})
+		}
+	}
+	for _, r := range grpcServerRows {
+		if f := first(r); f != nil {
+			v.GRPCServer = append(v.GRPCServer, line{r.label, f})
 		}
 	}
 	for _, r := range rows {

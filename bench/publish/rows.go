@@ -64,6 +64,13 @@ var joining = show("a new member", "large store: puts while a new member joins",
 var putParts = show("3 members: the parts of a put", "",
 	report.InClient, report.InSync, report.InApply, report.InNetwork)
 
+// grpcServerRows have a table of their own, because they compare with a library.
+var grpcServerRows = []row{
+	show("gRPC server: get, 1 c", "1 client", report.OfGRPCGo),
+	show("gRPC server: get, 50 c", "50 clients", report.OfGRPCGo),
+	show("gRPC server: get, 1000 c", "1000 clients", report.OfGRPCGo),
+}
+
 var rows = []row{
 	puts, putOne, gets,
 	show("secure: linearizable get over TLS, 1000 c", "get over TLS, 1000 clients",
@@ -72,6 +79,13 @@ var rows = []row{
 	show("lease keep-alive, 1000 c", "lease keep-alive, 1000 clients", report.Throughput),
 	show("JSON: get", "get as JSON, 50 clients", report.CPUPerOp),
 	show("JSON: put", "put as JSON, 50 clients", report.CPUPerOp),
+	show("waits: 3000 c", "3000 clients of `?wait` get a change, against watches as JSON",
+		report.Time),
+	show("workers: 1 of .* 3000 tasks", "tasks of one `queue work`, against `xargs` and no store",
+		report.Throughput),
+	show("cairn-client: get", "`cairn-client get`, against `etcdctl get`", report.Time),
+	show("workers: cairn-client lock", "`cairn-client lock --once-per`, against `etcdctl lock`",
+		report.Time),
 	show("v2: put, 1 c", "put of the v2 API, 1 client", report.Throughput),
 	show("v2: put, 256 c", "put of the v2 API, 256 clients", report.Throughput, report.CPUPerOp),
 	show("kubernetes: 5000 nodes", "requests as in Kubernetes: 5000 nodes renew their leases",
@@ -111,7 +125,9 @@ var rows = []row{
 }
 
 // publishedRows returns the rows of all tables.
-func publishedRows() []row { return slices.Concat(pacedRows, rows, rivalRows, noisyRows, realRows) }
+func publishedRows() []row {
+	return slices.Concat(pacedRows, rows, grpcServerRows, rivalRows, noisyRows, realRows)
+}
 
 // Shows reports whether the pages have figures of this work.
 func Shows(work string) bool {
