@@ -76,6 +76,7 @@ type pacedMember struct {
 	failure   atomic.Pointer[error]
 
 	elections atomic.Uint64
+	ending    atomic.Bool  // in the next round, the lease waits for its revoke
 	closed    atomic.Int64 // a round with this lease waits for slowDisk
 }
 
@@ -98,6 +99,9 @@ func (r *pacedMember) Renew(_ context.Context, ids []int64) (ttls []int64, _ err
 	}
 	if err := r.failure.Load(); err != nil {
 		return nil, *err
+	}
+	if r.ending.Swap(false) {
+		return []int64{wire.LeaseEnding}, nil
 	}
 	for _, id := range ids {
 		ttls = append(ttls, min(10, max(0, 10*id)))
@@ -325,5 +329,34 @@ func TestEachLeaseOfASharedRoundGetsItsOwnTTL(t *testing.T) {
 		assert.Equal(t, []int64{10}, living.ttls)
 		assert.Equal(t, []int64{0}, gone.ttls, "its client must learn that the lease is gone")
 		assert.EqualValues(t, 1, r.rounds.Load())
+	})
+}
+
+func TestAStreamWithOneLeaseEndsItsRenewalsAsAnyOther(t *testing.T) {
+	withRegistry(t, time.Second, func(t *testing.T, r *pacedMember) {
+		onTime := func() *instance {
+			i := r.connect()
+			i.renew(t, 2)
+			time.Sleep(renewalPeriod - time.Second)
+			return i
+		}
+		i := onTime()
+		r.ending.Store(true)
+		assert.Equal(t, 2*time.Second, i.renew(t, 2), "it asks again for a lease that ends")
+
+		i = onTime()
+		i.requests <- 2
+		synctest.Wait()
+		began := time.Now()
+		i.leave()
+		<-i.ended
+		assert.Zero(t, time.Since(began))
+		time.Sleep(time.Second)
+		assert.Empty(t, i.responses, "after the end of the call")
+
+		i = onTime()
+		r.failure.Store(new(error(wire.ErrTimeout)))
+		i.requests <- 2
+		assert.Equal(t, wire.ErrTimeout, <-i.ended)
 	})
 }
