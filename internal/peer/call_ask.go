@@ -83,7 +83,8 @@ func (in *streamReader) offerCalls() (end func()) {
 			began := time.Now()
 			err := p.runCalls(ctx)
 			p.log.Debug("no stream of calls with remote peer", "error", err.Error())
-			if delay = min(2*delay, maxCallsDelay); time.Since(began) > stableAfter {
+			delay = min(2*delay, maxCallsDelay)
+			if time.Since(began) > stableAfter {
 				delay = minCallsDelay
 			}
 		}

@@ -88,7 +88,8 @@ func takingCalls(m *testMember, change func(*Config)) *calledMember {
 	m.lease = func(_ context.Context, id int64) (int64, error) { return ttlInRequest + id, nil }
 	m.t.Stop()
 	m.start(func(cfg *Config) {
-		if cfg.Callee = c.callee; change != nil {
+		cfg.Callee = c.callee
+		if change != nil {
 			change(cfg)
 		}
 	})

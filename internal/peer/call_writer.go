@@ -76,7 +76,8 @@ func (w *callWriter) write() {
 			w.close()
 		}
 	}
-	if w.batch = w.batch[:0]; cap(w.batch) > maxCallBody {
+	w.batch = w.batch[:0]
+	if cap(w.batch) > maxCallBody {
 		w.batch = nil
 	}
 }

@@ -171,7 +171,8 @@ func (l *streamWriter) writeAtOnce() bool {
 	}
 	taken := false
 	_, sent := l.raw.TryWrite(func() {
-		if taken = l.take(isShort); taken {
+		taken = l.take(isShort)
+		if taken {
 			l.failure = l.write(l.batch)
 		}
 	})
@@ -184,7 +185,8 @@ func isShort(messages []*raftpb.Message) bool {
 	const perMessage, perEntry = 32, 8
 	size := chunkHead
 	for _, m := range messages {
-		if size += perMessage + perEntry*len(m.Entries) + messageSize(m); size > rawio.MaxTry {
+		size += perMessage + perEntry*len(m.Entries) + messageSize(m)
+		if size > rawio.MaxTry {
 			return false
 		}
 	}
@@ -233,7 +235,8 @@ func (l *streamWriter) run(head string) {
 	timeout := min(l.p.t.cfg.ReadTimeout, defaultTimeout)
 	tick := time.NewTimer(clock.UntilNext(timeout / 6))
 	defer tick.Stop()
-	if l.failure = l.extend(); l.failure == nil {
+	l.failure = l.extend()
+	if l.failure == nil {
 		_, l.failure = l.conn.Write([]byte(head))
 	}
 	if l.failure != nil {

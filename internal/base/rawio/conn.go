@@ -185,7 +185,8 @@ func (c *Conn) flush() error {
 		return c.lost
 	}
 	n, err := c.send(c.rest)
-	if c.rest = c.rest[n:]; len(c.rest) == 0 {
+	c.rest = c.rest[n:]
+	if len(c.rest) == 0 {
 		c.rest = nil
 	}
 	return err
