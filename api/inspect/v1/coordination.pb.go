@@ -84,6 +84,8 @@ func (Participant_State) EnumDescriptor() ([]byte, []int) {
 type OverviewRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Prefix        []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // of their names; all if empty
+	Only          string                 `protobuf:"bytes,2,opt,name=only,proto3" json:"only,omitempty"`     // services, jobs or queues; all three if empty
+	Queue         []byte                 `protobuf:"bytes,3,opt,name=queue,proto3" json:"queue,omitempty"`   // instead of both: this queue alone, with its tasks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -125,6 +127,20 @@ func (x *OverviewRequest) GetPrefix() []byte {
 	return nil
 }
 
+func (x *OverviewRequest) GetOnly() string {
+	if x != nil {
+		return x.Only
+	}
+	return ""
+}
+
+func (x *OverviewRequest) GetQueue() []byte {
+	if x != nil {
+		return x.Queue
+	}
+	return nil
+}
+
 type OverviewPage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Report        string                 `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`                                    // JSON with the lists services, jobs, queues and problems
@@ -132,7 +148,9 @@ type OverviewPage struct {
 	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`                                       // the report is cut, those without a problem first: give a prefix
 	PartialQueues []string               `protobuf:"bytes,4,rep,name=partial_queues,json=partialQueues,proto3" json:"partial_queues,omitempty"` // the report counts only their oldest tasks
 	Revision      int64                  `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
-	Now           int64                  `protobuf:"varint,6,opt,name=now,proto3" json:"now,omitempty"` // Unix time in milliseconds, by the clock of the member
+	Now           int64                  `protobuf:"varint,6,opt,name=now,proto3" json:"now,omitempty"`               // Unix time in milliseconds, by the clock of the member
+	Tasks         string                 `protobuf:"bytes,7,opt,name=tasks,proto3" json:"tasks,omitempty"`            // JSON with the oldest 50 of each state, without their values
+	Restricted    bool                   `protobuf:"varint,8,opt,name=restricted,proto3" json:"restricted,omitempty"` // the caller may not read all keys, so there may be others
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -207,6 +225,20 @@ func (x *OverviewPage) GetNow() int64 {
 		return x.Now
 	}
 	return 0
+}
+
+func (x *OverviewPage) GetTasks() string {
+	if x != nil {
+		return x.Tasks
+	}
+	return ""
+}
+
+func (x *OverviewPage) GetRestricted() bool {
+	if x != nil {
+		return x.Restricted
+	}
+	return false
 }
 
 type GroupsRequest struct {
@@ -551,16 +583,22 @@ var File_api_inspect_v1_coordination_proto protoreflect.FileDescriptor
 
 const file_api_inspect_v1_coordination_proto_rawDesc = "" +
 	"\n" +
-	"!api/inspect/v1/coordination.proto\x12\x10cairn.inspect.v1\")\n" +
+	"!api/inspect/v1/coordination.proto\x12\x10cairn.inspect.v1\"S\n" +
 	"\x0fOverviewRequest\x12\x16\n" +
-	"\x06prefix\x18\x01 \x01(\fR\x06prefix\"\xa9\x01\n" +
+	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x12\n" +
+	"\x04only\x18\x02 \x01(\tR\x04only\x12\x14\n" +
+	"\x05queue\x18\x03 \x01(\fR\x05queue\"\xdf\x01\n" +
 	"\fOverviewPage\x12\x16\n" +
 	"\x06report\x18\x01 \x01(\tR\x06report\x12\x18\n" +
 	"\aunknown\x18\x02 \x01(\tR\aunknown\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12%\n" +
 	"\x0epartial_queues\x18\x04 \x03(\tR\rpartialQueues\x12\x1a\n" +
 	"\brevision\x18\x05 \x01(\x03R\brevision\x12\x10\n" +
-	"\x03now\x18\x06 \x01(\x03R\x03now\"n\n" +
+	"\x03now\x18\x06 \x01(\x03R\x03now\x12\x14\n" +
+	"\x05tasks\x18\a \x01(\tR\x05tasks\x12\x1e\n" +
+	"\n" +
+	"restricted\x18\b \x01(\bR\n" +
+	"restricted\"n\n" +
 	"\rGroupsRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +

@@ -3,17 +3,24 @@ package inspect
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/programs"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/overview"
 )
 
 const (
 	// overviewBytes bounds the report of a response. A client of gRPC takes 4 MiB by default.
 	overviewBytes = 3 << 20
+	// tasksPerState bounds the tasks of a response.
+	tasksPerState = 50
 	// The view of the programs gets one part in programShare of the member's memory, up to
 	// maxProgramBytes. That is enough for about 300,000 tasks.
 	programShare    = 16
@@ -34,11 +41,14 @@ func newTracker(cfg *Config) *programs.Tracker {
 func (s *Server) Overview(
 	ctx context.Context, q *inspectpb.OverviewRequest,
 ) (*inspectpb.OverviewPage, error) {
-	prefix := string(q.Prefix)
-	if _, err := s.readable(ctx, wire.Prefix(prefix)); err != nil {
+	part, err := partOf(q)
+	if err != nil {
 		return nil, err
 	}
-	snapshot := s.programs.Snapshot(ctx)
+	if _, err := s.readable(ctx, wire.Prefix(part.prefix)); err != nil {
+		return nil, err
+	}
+	snapshot := s.programs.WithTasks(ctx, part.queue, tasksPerState)
 	if snapshot.Unknown != "" {
 		return &inspectpb.OverviewPage{Unknown: string(snapshot.Unknown)}, nil
 	}
@@ -48,7 +58,20 @@ func (s *Server) Overview(
 	}
 
 	page := &inspectpb.OverviewPage{Revision: snapshot.Revision, Now: snapshot.Time.UnixMilli()}
-	report := programs.Visible(snapshot.Report, prefix, all.covers)
+	switch {
+	case part.queue == "":
+		page.Restricted = slices.ContainsFunc(overview.Ranges(part.prefix),
+			func(r wire.Range) bool { return !all.covers(r) })
+	case !programs.MayReadQueue(part.queue, all.covers):
+		return nil, wire.ErrPermissionDenied
+	default:
+		tasks, err := json.Marshal(append([]overview.Task{}, snapshot.Tasks...))
+		if err != nil {
+			return nil, err
+		}
+		page.Tasks = string(tasks)
+	}
+	report := programs.Visible(part.of(snapshot.Report), part.prefix, all.covers)
 	text, err := json.Marshal(report)
 	if err != nil || len(text) > overviewBytes { // one time beyond the year 9999 must not hide all
 		report, page.More = programs.Cut(report, overviewBytes), true
@@ -64,4 +87,36 @@ func (s *Server) Overview(
 		}
 	}
 	return page, nil
+}
+
+// overviewPart is what a request asks for.
+type overviewPart struct {
+	prefix string
+	only   string
+	queue  string
+}
+
+func partOf(q *inspectpb.OverviewRequest) (overviewPart, error) {
+	switch {
+	case !slices.Contains([]string{"", "services", "jobs", "queues"}, q.Only):
+		return overviewPart{}, status.Error(codes.InvalidArgument,
+			"only must be services, jobs or queues")
+	case len(q.Queue) == 0:
+		return overviewPart{prefix: string(q.Prefix), only: q.Only}, nil
+	case len(q.Prefix) > 0 || q.Only != "":
+		return overviewPart{}, status.Error(codes.InvalidArgument,
+			"give queue without prefix and only")
+	}
+	return overviewPart{string(q.Queue) + "/", "queues", string(q.Queue)}, nil
+}
+
+func (p overviewPart) of(r *overview.Report) *overview.Report {
+	if p.only == "" {
+		return r
+	}
+	return programs.Select(r, func(*overview.Service) bool { return p.only == "services" },
+		func(*overview.Job) bool { return p.only == "jobs" },
+		func(q *overview.Queue) bool {
+			return p.only == "queues" && (p.queue == "" || q.Name == p.queue)
+		})
 }

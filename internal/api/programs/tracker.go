@@ -45,6 +45,7 @@ type Snapshot struct {
 	Time     time.Time
 	// Partial has the names of the queues of which the report counts only the oldest tasks.
 	Partial map[string]bool
+	Tasks   []overview.Task // only from WithTasks
 }
 
 // Config is what a Tracker needs of its member.
@@ -78,7 +79,10 @@ func NewTracker(cfg Config) *Tracker {
 }
 
 // Snapshot returns how the programs are now.
-func (t *Tracker) Snapshot(ctx context.Context) Snapshot {
+func (t *Tracker) Snapshot(ctx context.Context) Snapshot { return t.WithTasks(ctx, "", 0) }
+
+// WithTasks is Snapshot with the oldest tasks of a queue, at most perState of each state.
+func (t *Tracker) WithTasks(ctx context.Context, queue string, perState int) Snapshot {
 	if !t.cfg.Current() {
 		return Snapshot{Unknown: Unhealthy}
 	}
@@ -111,7 +115,11 @@ func (t *Tracker) Snapshot(ctx context.Context) Snapshot {
 		t.shared = Snapshot{Report: t.keys.view.At(now), Time: now}
 	}
 	t.shared.Revision, t.shared.Partial = kv.Rev(), t.keys.partialQueues()
-	return t.shared
+	snapshot := t.shared
+	if queue != "" {
+		snapshot.Tasks = t.keys.view.Tasks(queue, perState)
+	}
+	return snapshot
 }
 
 func (t *Tracker) forget() {

@@ -25,10 +25,13 @@ func Visible(r *overview.Report, prefix string, mayRead func(wire.Range) bool) *
 	return Select(r,
 		func(s *overview.Service) bool { return shows(s.Name, overview.RecordRange(s.Name+"/")) },
 		func(j *overview.Job) bool { return shows(j.Name, wire.One(j.Name+keylayout.JobSuffix)) },
-		func(q *overview.Queue) bool {
-			return shows(q.Name, wire.Prefix(q.Name+keylayout.ClaimInfix),
-				wire.Prefix(q.Name+keylayout.AsideInfix))
-		})
+		func(q *overview.Queue) bool { return shows(q.Name) && MayReadQueue(q.Name, mayRead) })
+}
+
+// MayReadQueue reports whether a user may read all keys of a queue.
+func MayReadQueue(name string, mayRead func(wire.Range) bool) bool {
+	return mayRead(wire.Prefix(name+"/")) && mayRead(wire.Prefix(name+keylayout.ClaimInfix)) &&
+		mayRead(wire.Prefix(name+keylayout.AsideInfix))
 }
 
 // Select returns the services, jobs and queues that the functions want, with their problems. No

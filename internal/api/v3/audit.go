@@ -236,7 +236,11 @@ func (c *service) describe(r *audit.Record, req any) {
 	case *inspectpb.TreeRequest:
 		r.Touch("inspect", "", q.Prefix, []byte(wire.Prefix(string(q.Prefix)).Hi))
 	case *inspectpb.OverviewRequest:
-		r.Touch("inspect", "", q.Prefix, []byte(wire.Prefix(string(q.Prefix)).Hi))
+		prefix := string(q.Prefix)
+		if len(q.Queue) > 0 {
+			prefix = string(q.Queue) + "/"
+		}
+		r.Touch("inspect", "", []byte(prefix), []byte(wire.Prefix(prefix).Hi))
 	case interface { // all other requests of the Inspect service that name keys
 		GetKey() []byte
 		GetRangeEnd() []byte
