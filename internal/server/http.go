@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/plainkv"
 	v2 "github.com/cairn-kv/cairn/internal/api/v2"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/api/webqueue"
 	"github.com/cairn-kv/cairn/internal/api/webundo"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/base/memory"
@@ -96,6 +97,8 @@ func (s *Server) web() (*web, error) {
 		clients.Handle(console.Path, ui)
 		clients.Handle(access.UndoPath,
 			webundo.New(s.rpc.Server, s.cfg.Console == console.ReadOnly))
+		clients.Handle(access.QueuePath,
+			webqueue.New(s.rpc.Server, s.cfg.Console == console.ReadOnly))
 		clients.Handle(access.CertificatePath, allow.SignIn(s.rpc.Login))
 		clients.Handle(access.SignOutPath, allow.SignOut(s.host.ProposeMessage))
 		all = console.Root(all)

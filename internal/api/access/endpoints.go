@@ -115,6 +115,8 @@ const (
 	PlainPath = "/kv/"
 	// UndoPath is the path below which the web console plans and applies an undo.
 	UndoPath = "/ui/undo/"
+	// QueuePath is the path below which the web console changes a queue.
+	QueuePath = "/ui/queue/"
 	// CertificatePath is where the web console gets a token for the certificate of the browser.
 	CertificatePath = "/cairn/v1/session/certificate"
 	// SignOutPath is where the web console ends its token.
@@ -174,6 +176,7 @@ var pages = map[string][]httpMethod{
 	LogLevelPath: {{http.MethodPut, Endpoint{Administrator, Unlimited, audit.Admin}}},
 	"/v3/":       {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
 	UndoPath:     {{http.MethodPost, Endpoint{Gateway, Unlimited, audit.None}}},
+	QueuePath:    {{http.MethodPost, Endpoint{Gateway, Unlimited, audit.None}}},
 	InspectPath:  {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
 	LimitsPath:   {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
 	PlainPath: {

@@ -17,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/api/webqueue"
 	"github.com/cairn-kv/cairn/internal/api/webundo"
 )
 
@@ -72,7 +73,8 @@ func TestTheTableHasEachRoute(t *testing.T) {
 	for _, p := range c.clientPages() {
 		rows[p.method+" "+p.route], rows["* "+p.route] = true, true
 	}
-	for _, route := range expand(access.Routes(), post+" "+access.UndoPath, webundo.Routes()) {
+	routes := expand(access.Routes(), post+" "+access.UndoPath, webundo.Routes())
+	for _, route := range expand(routes, post+" "+access.QueuePath, webqueue.Routes()) {
 		assert.True(t, rows[route], "add a row for %s to table_test.go", route)
 	}
 }

@@ -378,6 +378,8 @@ func (t *loadTable) pages() {
 		outcome{must: "too large"})
 	add("POST "+access.UndoPath, "preview", func() []byte { return []byte(`{"at":1}`) },
 		outcome{may: "other undos|too long"})
+	add("POST "+access.QueuePath, "retry", repeated(`{"id":"`, "1", `"}`, 3_900_000),
+		outcome{must: "too large" + closed})
 
 	none, query := func() []byte { return nil }, "?"+strings.Repeat("exclude=x&", 6000)
 	for _, route := range []string{"GET /v2/keys", "HEAD /v2/keys", "GET /v2/members",
