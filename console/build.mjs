@@ -31,6 +31,11 @@ async function run() {
   mkdirSync("dist");
   const names = result.outputFiles.map((f) => f.path.split(/[\\/]/).pop());
   result.outputFiles.forEach((f, i) => writeFileSync(`dist/${names[i]}`, f.contents));
+  // The script shares code with the pages that it loads later. The browser need not wait for it to ask for that.
+  const app = Object.values(result.metafile.outputs).find((output) => output.entryPoint === "src/main.tsx");
+  const shared = app.imports
+    .filter((file) => file.kind === "import-statement")
+    .map((file) => `<link rel="modulepreload" href="${file.path.replace("dist/", "")}">\n`);
   const page = readFileSync("src/index.html", "utf8")
     .replace(
       "ICON",
@@ -47,7 +52,8 @@ async function run() {
     .replace(
       "APP",
       names.find((n) => n.startsWith("app-")),
-    );
+    )
+    .replace("</head>", `${shared.join("")}</head>`);
   writeFileSync("dist/index.html", page);
   writeFileSync("dist/LICENSES.txt", licences(Object.keys(result.metafile.inputs)));
   writeFileSync("dist/SOURCE", `${sourceHash()}\n`);

@@ -1,10 +1,12 @@
 // The frame around all pages: the bar with the name of the cluster, the entries on the left, and what lies over a page.
 import {
   Activity,
+  CalendarClock,
   ChartLine,
   Gauge,
   KeyRound,
   LayoutDashboard,
+  ListOrdered,
   Lock,
   Network,
   ScrollText,
@@ -34,15 +36,14 @@ import { viewAt } from "./pages/joining.ts";
 import { Keys } from "./pages/keys.tsx";
 import { Limits } from "./pages/limits.tsx";
 import { Live } from "./pages/live.tsx";
-import { Locks } from "./pages/locks.tsx";
 import { Overview } from "./pages/overview.tsx";
 import { Prefixes } from "./pages/prefixes.tsx";
-import { Services } from "./pages/services.tsx";
 import { Notes, Questions } from "./parts/dialog.tsx";
 import { Mark } from "./parts/mark.tsx";
 import { NoQuorum } from "./parts/quorum.tsx";
 import { Choice, Menu } from "./parts/small.tsx";
 import { dark, lang, letters, theme } from "./prefs.ts";
+import { later } from "./programs/later.tsx";
 import { address, route } from "./route.ts";
 import { Search, searching } from "./search.tsx";
 import { askToSignOut } from "./session.ts";
@@ -57,8 +58,10 @@ const views: Record<string, () => preact.JSX.Element> = {
   undo: Undo,
   prefixes: Prefixes,
   live: Live,
-  services: Services,
-  locks: Locks,
+  services: later("Services"),
+  jobs: later("Jobs"),
+  queues: later("Queues"),
+  locks: later("Locks"),
   access: Access,
   limits: Limits,
   audit: Audit,
@@ -71,6 +74,8 @@ const icons = {
   prefixes: LayoutDashboard,
   live: Activity,
   services: Network,
+  jobs: CalendarClock,
+  queues: ListOrdered,
   locks: Lock,
   access: ShieldCheck,
   limits: Gauge,

@@ -8,6 +8,8 @@ export const pages = [
   "prefixes",
   "live",
   "services",
+  "jobs",
+  "queues",
   "locks",
   "access",
   "limits",

@@ -17,6 +17,8 @@ const goTo: Record<string, Page> = {
   p: "prefixes",
   l: "live",
   s: "services",
+  j: "jobs",
+  q: "queues",
   c: "locks",
   a: "access",
   i: "limits",

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { load } from "./load.mjs";
 
-const { en } = await load("texts/en.ts");
-const { zh } = await load("texts/zh.ts");
+const en = { ...(await load("texts/en.ts")).en, programs: (await load("programs/en.ts")).en };
+const zh = { ...(await load("texts/zh.ts")).zh, programs: (await load("programs/zh.ts")).zh };
 
 /** sentences returns all sentences of a text, or of a function that makes one. */
 function* sentences(text) {

@@ -3,79 +3,49 @@ import type { ComponentChildren } from "preact";
 import { inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, show } from "../bytes.ts";
 import { span } from "../format.ts";
-import { type Loaded, useLoad } from "../load.ts";
-import { Scroll } from "../parts/scroll.tsx";
-import { Empty, Load, Share } from "../parts/small.tsx";
+import { Share } from "../parts/small.tsx";
 import { address, route } from "../route.ts";
+import { pt } from "../programs/texts.ts";
 import { t } from "../texts/texts.ts";
 import type { Group, GroupsPage, Participant } from "../types.ts";
-import { Below, hexOf } from "./live.tsx";
+import { hexOf } from "./live.tsx";
 
-const every = 2000; // milliseconds
+export const every = 2000; // milliseconds
 const mostGroups = 500;
 const rowsOfGroup = 8; // unless the prefix names this group
 
-export function useGroups(method: "locks" | "services"): Loaded<GroupsPage> {
-  const prefix = route.value.params.p ?? "";
-  const request = { ...range(prefix), limit: mostGroups, drained: true };
-  return useLoad((signal) => inspect<GroupsPage>(method, request, signal), [prefix], every);
-}
-
-interface TableProps {
-  from: Loaded<GroupsPage>;
-  label: string;
-  none: string;
-  head: ComponentChildren;
-  rows: (group: Group) => ComponentChildren;
-}
-
-export const GroupTable = ({ from, label, none, head, rows }: TableProps) => (
-  <>
-    <header class="bar">
-      <Below />
-    </header>
-    <Load from={from}>
-      {({ groups = [], more }) => (
-        <>
-          {more && <p class="summary">{t.moreGroups}</p>}
-          {groups.length === 0 ? (
-            <Empty>{none}</Empty>
-          ) : (
-            <Scroll label={label}>
-              <table class="groups">
-                <thead>
-                  <tr>{head}</tr>
-                </thead>
-                {groups.map((g) => (
-                  <tbody key={g.name}>{rows(g)}</tbody>
-                ))}
-              </table>
-            </Scroll>
-          )}
-        </>
-      )}
-    </Load>
-  </>
-);
+export const askGroups = (method: "locks" | "services", prefix: Bytes, signal?: AbortSignal) =>
+  inspect<GroupsPage>(method, { ...range(prefix), limit: mostGroups, drained: true }, signal);
 
 export const prefixOf = (group: Group): Bytes => `${fromBase64(group.name)}/`;
 const isOpened = (group: Group) => route.value.params.p === prefixOf(group);
 
-export const shownOf = (group: Group): Participant[] =>
-  (group.participants ?? []).slice(0, isOpened(group) ? undefined : rowsOfGroup);
+/** shownOf returns the rows of a group for which the page has room. */
+export const shownOf = <T,>(group: Group, rows: T[], ifOpened = rows.length): T[] =>
+  rows.slice(0, isOpened(group) ? ifOpened : rowsOfGroup);
 
 /** A line may end between the parts of a name. */
-export const GroupName = ({ of }: { of: Group }) => (
-  <a class="key parts" href={address("keys", { p: prefixOf(of) })}>
-    {show(fromBase64(of.name) || "/")
+export const Name = ({ name, to }: { name: Bytes; to: string }) => (
+  <a class="key parts" href={to}>
+    {show(name || "/")
       .split(/(?<=[/.])/)
       .map((part, i) => [part, <wbr key={i} />])}
   </a>
 );
 
+export const GroupName = ({ of }: { of: Group }) => (
+  <Name name={fromBase64(of.name)} to={address("keys", { p: prefixOf(of) })} />
+);
+
+interface RemarksProps {
+  of: Group;
+  rest: number;
+  columns: number;
+  other: "locks" | "services";
+}
+
 /** Remarks are the last rows of a group: how many keys are not shown, and what else it may be. */
-export function Remarks({ of, columns, other }: { of: Group; columns: number; other: "locks" | "services" }) {
-  const rest = num(of.count) - shownOf(of).length;
+export function Remarks({ of, rest, columns, other }: RemarksProps) {
   const below = { p: prefixOf(of) };
   const row = (content: ComponentChildren) => (
     <tr>
@@ -89,7 +59,7 @@ export function Remarks({ of, columns, other }: { of: Group; columns: number; ot
       {of.ambiguous &&
         row(
           <span class="quiet">
-            {t.fitsBoth} <a href={address(other, below)}>{t.showAs[other]}</a>
+            {pt.fitsBoth} <a href={address(other, below)}>{pt.showAs[other]}</a>
           </span>,
         )}
     </>
@@ -104,7 +74,7 @@ export const LeaseId = ({ of }: { of: Participant }) =>
   ) : null;
 
 export function TimeLeft({ of }: { of: Participant }) {
-  if (!of.lease) return <td class="n quiet">{t.withoutLease}</td>;
+  if (!of.lease) return <td class="n quiet">{pt.withoutLease}</td>;
   const left = num(of.left) / 1000;
   const late = left < num(of.ttl) / 4;
   return (

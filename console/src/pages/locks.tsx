@@ -1,36 +1,63 @@
 // Locks and elections: who holds, who waits, and who leads.
 import { Crown, Lock } from "lucide-preact";
+import { num } from "../api.ts";
 import { reveal } from "../bytes.ts";
+import { useLoad } from "../load.ts";
+import { Scroll } from "../parts/scroll.tsx";
+import { Empty, Load } from "../parts/small.tsx";
+import { pt } from "../programs/texts.ts";
+import { address, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { Group, Participant } from "../types.ts";
-import { GroupName, GroupTable, LeaseId, Remarks, shownOf, TimeLeft, useGroups } from "./groups.tsx";
+import { askGroups, every, GroupName, LeaseId, Remarks, shownOf, TimeLeft } from "./groups.tsx";
+import { Below } from "./live.tsx";
 
 export function Locks() {
-  const head = (
-    <>
-      <th>{t.name}</th>
-      <th>{t.state}</th>
-      <th>{t.value}</th>
-      <th class="n">{t.fencingToken}</th>
-      <th class="n">{t.left}</th>
-      <th>{t.lease}</th>
-      <th>{t.owner}</th>
-    </>
-  );
-  const found = useGroups("locks");
+  const prefix = route.value.params.p ?? "";
+  const found = useLoad((signal) => askGroups("locks", prefix, signal), [prefix], every);
   return (
-    <GroupTable
-      from={found}
-      label={t.locksAndElections}
-      none={t.noLocks}
-      head={head}
-      rows={(g) => <Rows group={g} />}
-    />
+    <>
+      <header class="bar">
+        <Below />
+        <a href={address("jobs", { p: prefix })}>{pt.toJobs}</a>
+      </header>
+      <Load from={found}>
+        {({ groups = [], more }) => (
+          <>
+            {more && <p class="summary">{pt.moreGroups}</p>}
+            {groups.length === 0 ? <Empty>{pt.noLocks}</Empty> : <Table groups={groups} />}
+          </>
+        )}
+      </Load>
+    </>
   );
 }
 
+const Table = ({ groups }: { groups: Group[] }) => (
+  <Scroll label={pt.locksAndElections}>
+    <table class="groups">
+      <thead>
+        <tr>
+          <th>{t.name}</th>
+          <th>{t.state}</th>
+          <th>{t.value}</th>
+          <th class="n">{pt.fencingToken}</th>
+          <th class="n">{t.left}</th>
+          <th>{t.lease}</th>
+          <th>{t.owner}</th>
+        </tr>
+      </thead>
+      {groups.map((g) => (
+        <tbody key={g.name}>
+          <Rows group={g} />
+        </tbody>
+      ))}
+    </table>
+  </Scroll>
+);
+
 function Rows({ group }: { group: Group }) {
-  const rows = shownOf(group);
+  const rows = shownOf(group, group.participants ?? []);
   const holders = rows.filter((p) => p.state !== "WAITING").length;
   return (
     <>
@@ -38,7 +65,7 @@ function Rows({ group }: { group: Group }) {
         <tr key={p.key}>
           <td>{i === 0 && <GroupName of={group} />}</td>
           <td>
-            <State of={p} place={i - holders + 1} doubt={group.ambiguous ? t.fitsBoth : t.partOfLock} />
+            <State of={p} place={i - holders + 1} doubt={group.ambiguous ? pt.fitsBoth : pt.partOfLock} />
           </td>
           <td class="mono cut">{p.value ? reveal(p.value) : null}</td>
           <td class="n">{p.create_revision}</td>
@@ -49,18 +76,18 @@ function Rows({ group }: { group: Group }) {
           <td>{p.owner ? reveal(p.owner) : null}</td>
         </tr>
       ))}
-      <Remarks of={group} columns={7} other="services" />
+      <Remarks of={group} rest={num(group.count) - rows.length} columns={7} other="services" />
     </>
   );
 }
 
 function State({ of: { state }, place, doubt }: { of: Participant; place: number; doubt: string }) {
-  if (state === "WAITING") return <span class="quiet">{t.waitsAt(place)}</span>;
+  if (state === "WAITING") return <span class="quiet">{pt.waitsAt(place)}</span>;
   if (!state) return <span title={doubt}>{t.notKnown}</span>;
   return (
     <span class="state leader">
       {state === "LEADER" ? <Crown /> : <Lock />}
-      {state === "LEADER" ? t.electionLeader : t.lockHolder}
+      {state === "LEADER" ? pt.electionLeader : pt.lockHolder}
     </span>
   );
 }

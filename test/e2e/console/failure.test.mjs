@@ -66,7 +66,7 @@ test("without a majority, each page and the sign-in say so, and point to the dia
   await page.locator(".failure", { hasText: "The cluster has no quorum" }).waitFor();
   assert.doesNotMatch(await page.locator("main").textContent(), /does not answer/);
   await picture(page, "no-majority-users");
-  for (const name of ["Keys", "Undo", "Prefixes", "Live", "Services", "Locks", "Access", "Limits", "Audit"]) {
+  for (const name of ["Keys", "Undo", "Prefixes", "Live", "Services", "Jobs", "Queues", "Locks", "Access", "Limits", "Audit"]) {
     await page.getByRole("navigation", { name: "Pages" }).getByRole("link", { name }).click();
     await page.getByRole("heading", { name, level: 1 }).waitFor();
     await page.getByRole("alert").filter({ hasText: "no quorum" }).getByRole("link").waitFor();

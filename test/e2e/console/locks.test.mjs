@@ -50,8 +50,9 @@ test("a user sees its services, and no locks of others", async (t) => {
   const page = await open("locks", { signedIn: false, before });
   await page.getByText("No locks or elections were found.").waitFor();
   await page.getByRole("link", { name: "Services", exact: true }).click();
-  await page.getByRole("row", { name: /^services\/shop 10.0.0.5:8080 endpoints 1\d.min/ }).waitFor();
+  await page.getByRole("row", { name: /^services\/shop 10.0.0.5:8080 not known endpoints 1\d.min/ }).waitFor();
   await page.getByRole("row", { name: /10.0.0.6:8080/ }).waitFor();
+  await page.getByText("instances or their states may be missing").waitFor();
   await picture(page, "services");
 });
 
@@ -67,7 +68,7 @@ test("keys that fit an election and a service", async (t) => {
   await page.getByRole("row", { name: /^order.rpc not known 10.0.0.7:8080/ }).waitFor();
   await picture(page, "locks-either");
   await page.getByRole("link", { name: "Show as a service" }).click();
-  await page.getByRole("row", { name: /^order.rpc 10.0.0.7:8080 go-zero/ }).waitFor();
+  await page.getByRole("row", { name: /^order.rpc 10.0.0.7:8080 Registered go-zero/ }).waitFor();
   await watch(t, `order.rpc/${id}`, ["NOPUT"]); // as go-zero does
   await page.getByText("These keys fit both").waitFor({ state: "detached" });
   await page.getByRole("link", { name: "Locks", exact: true }).click();

@@ -86,7 +86,7 @@ async function isSignedOut(page) {
 }
 
 const pages = ["overview", "keys", "keys?view=list", "keys?v=2", "undo", "prefixes", "live/watchers", "live/leases",
-  "live/events", "services", "locks", "access", "limits", "audit"];
+  "live/events", "services", "jobs", "queues", "locks", "access", "limits", "audit"];
 
 const endings = {
   "a sign-out": ({ page, name }) => signOut(page, name),

@@ -1,0 +1,52 @@
+// The changes of a queue. The member makes them with the code of "cairn queue", in the name of the user.
+import { call } from "../api.ts";
+import { type Bytes, fromText, show, toBase64 } from "../bytes.ts";
+import { editing, mayWrite, mayWriteBelow } from "../cluster.ts";
+import { ask, tell } from "../parts/dialog.tsx";
+import { whyNotChanged } from "../parts/form.tsx";
+import { pt } from "./texts.ts";
+import type { Task } from "./view.ts";
+
+/** keyOf returns the key that has the value of a task. As in package keylayout. */
+export const keyOf = (queue: Bytes, { id, state }: Task): Bytes =>
+  `${queue}${state === "failed" ? ".failed" : ""}/${id}`;
+
+// JSON has this character in the place of a byte that is no text. Such a name is that of another queue.
+const replaced = fromText("\ufffd");
+
+export const mayPause = (queue: Bytes) =>
+  editing.value && !queue.includes(replaced) && mayWriteBelow(`${queue}.taken/`);
+
+export const mayRetry = (queue: Bytes, task: Task) =>
+  task.state === "failed" && mayPause(queue) && mayWrite(keyOf(queue, task)) && mayWrite(`${queue}/${task.id}`);
+
+/** change returns false if somebody else was faster. */
+async function change(route: string, queue: Bytes, id?: string): Promise<boolean> {
+  return (await call<{ changed: boolean }>(`ui/queue/${route}`, { queue: toBase64(queue), id })).changed;
+}
+
+export async function pause(queue: Bytes): Promise<void> {
+  if (!(await ask(pt.pauseQ(show(queue)), pt.pauseText, pt.pause))) return;
+  tell((await change("pause", queue)) ? pt.isPaused : pt.wasPaused);
+}
+
+export async function resume(queue: Bytes): Promise<void> {
+  if (!(await ask(pt.resumeQ(show(queue)), pt.resumeText, pt.resume))) return;
+  tell((await change("resume", queue)) ? pt.isResumed : pt.wasNotPaused);
+}
+
+export async function retry(queue: Bytes, tasks: Task[]): Promise<void> {
+  const title = tasks.length === 1 ? pt.retryOneQ(tasks[0].id) : pt.retryQ(tasks.length);
+  if (!(await ask(title, pt.retryText, pt.retry))) return;
+  let [moved, gone, failure] = [0, 0, ""];
+  try {
+    for (const { id } of tasks) {
+      if (await change("retry", queue, id)) moved++;
+      else gone++;
+    }
+  } catch (e) {
+    failure = whyNotChanged(e);
+  }
+  const sentences = [moved > 0 && pt.putBack(moved), gone > 0 && pt.notAside(gone), failure];
+  tell(sentences.filter(Boolean).join(" "), undefined, moved < tasks.length);
+}
