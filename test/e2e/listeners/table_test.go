@@ -232,7 +232,8 @@ func (c *cluster) clientPages() []page {
 	member := fmt.Sprintf(`{"peerURLs":[%q]}`, c.nowhere)
 	id := strconv.FormatUint(c.follower, 16)
 	undo := `{"prefix":` + text(mirror+"/").json + `,"at":2,"seen":2}`
-	queue := `{"queue":` + text(mirror).json + `,"id":"1799155200000000000"}`
+	queue := `{"queue":` + text("mails").json + `}`
+	task := `{"queue":` + text(mirror+"/secret").json + `,"id":"1799155200000000000"}`
 	all := []page{
 		{"/v2/keys", get, "?recursive=true", refuses, ""},
 		{"/v2/keys", head, "", refuses, ""},
@@ -282,9 +283,9 @@ func (c *cluster) clientPages() []page {
 		{"/ui/undo/preview", post, "", refuses, undo},
 		{"/ui/undo/apply", post, "", refuses, undo},
 		{"/ui/undo/decode", post, "", noData, undo},
-		{"/ui/queue/pause", post, "", refuses, queue},
-		{"/ui/queue/resume", post, "", refuses, queue},
-		{"/ui/queue/retry", post, "", refuses, queue},
+		{"/ui/queue/pause", post, "", guardsV3, queue},
+		{"/ui/queue/resume", post, "", guardsV3, queue},
+		{"/ui/queue/retry", post, "", refuses, task},
 		{"/debug/vars", get, "", guardsV3, ""},
 		{"/cairn/v1/session/certificate", post, "", refuses, ""},
 		{"/cairn/v1/session/end", post, "", refuses, ""},
