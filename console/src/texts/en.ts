@@ -453,7 +453,7 @@ export const en = {
   needsPause: "The controllers of Kubernetes may delete these objects again. Use this command, which can pause them.",
   checkWithKubectl: "The controllers may still react: check the result with kubectl.",
   noChangesAfter: (revision: string) =>
-    `No change to undo was found after revision ${revision}. Locks, the work of queues, and most changes of keys with a lease are not listed.`,
+    `No change to undo was found after revision ${revision}. The list leaves out locks, queues, and most changes of keys with a lease.`,
   searchedAfter: (revision: string) => `The search began after revision ${revision}.`,
   mayBeLonger: "It may have begun earlier.",
   otherMoment: "Or a time, or a revision",
