@@ -59,16 +59,14 @@ func (in *Instance) begin() {
 	}
 }
 
-// inherit takes over what the last process at this address has learned about the newest settings.
+// inherit takes over the crashes at this address, and what the last process there has learned about
+// the newest settings.
 func (in *Instance) inherit() {
 	r := in.store.roster
 	if in.inherited || r == nil || (in.cfg.Follows && in.newest == nil) {
 		return
 	}
 	in.inherited, in.others = true, r
-	if !in.cfg.Follows {
-		return
-	}
 
 	var last roster.Entry
 	if found := r.Find(in.store.address); found != nil {
@@ -80,6 +78,12 @@ func (in *Instance) inherit() {
 	}
 	if last.Address != "" && last.State != roster.Stopping && last.Cause != roster.CauseStopped {
 		in.crashes = last.Crashes + 1
+	}
+	if !in.cfg.Follows {
+		if last.Cause == roster.CauseEnded+roster.CleanExit { // as after "nginx -s quit"
+			in.crashes = 0
+		}
+		return
 	}
 	if last.Wants.Same(in.newest.Stamp) {
 		in.deaths = last.Deaths

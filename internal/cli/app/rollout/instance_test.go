@@ -130,3 +130,39 @@ func TestSteadyWritesHoldNoRestartBack(t *testing.T) {
 	}
 	require.Contains(t, l.actions, Stop{})
 }
+
+// startAfter starts a process without --watch at the address of one that has left a record.
+func startAfter(last roster.Record) *lone {
+	l := newLone(Config{Service: true})
+	l.step(RosterRead{Address: loneAddress,
+		Roster: roster.New(1, []*roster.Entry{{Address: loneAddress, Record: last}})})
+	return l
+}
+
+func TestACrashLoopWithoutWatchIsCounted(t *testing.T) {
+	last := roster.Record{State: roster.Healthy} // its process has vanished
+	for crashes := 1; crashes <= 3; crashes++ {
+		l := startAfter(last)
+		l.step(ProgramEnded{"exit status 1"})
+		last = *l.actions[len(l.actions)-1].(Exit).Record
+		require.Equal(t, crashes, last.Crashes)
+	}
+
+	l := startAfter(last)
+	first := l.actions[len(l.actions)-1].(Write).Record
+	require.Equal(t, roster.Starting, first.State)
+	require.Equal(t, 4, first.Crashes)
+	l.checkFor(time.Second, nil)
+	require.Zero(t, l.record().Crashes, "it is healthy")
+}
+
+func TestAStartWithoutWatchAfterAGoodEndFollowsNoCrash(t *testing.T) {
+	for _, end := range [][]Event{{ProgramEnded{}}, {StopAsked{}, ProgramEnded{"signal: killed"}}} {
+		l := startAfter(roster.Record{State: roster.Healthy})
+		for _, e := range end {
+			l.step(e)
+		}
+		last := l.actions[len(l.actions)-1].(Exit).Record
+		require.Zero(t, startAfter(*last).record().Crashes, last.Cause)
+	}
+}

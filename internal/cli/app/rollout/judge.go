@@ -72,6 +72,9 @@ func (in *Instance) startTimeout() time.Duration {
 // judgeStart is for an instance that takes no changes. Nobody must wait for it without end.
 func (in *Instance) judgeStart() {
 	p := &in.program
+	if p.wasHealthy {
+		in.crashes = 0
+	}
 	if p.state == running && !p.wasHealthy && in.reached(p.startedAt.Add(unknownStartTimeout)) {
 		in.sick = true
 	}

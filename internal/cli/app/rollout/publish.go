@@ -149,13 +149,13 @@ func (in *Instance) record() roster.Record {
 	p := &in.program
 	r := roster.Record{Machine: in.cfg.Machine, Process: in.cfg.Process, Runs: stampOf(p.settings)}
 	r.State, r.Cause = in.state()
-	r.Cause = shorten(r.Cause)
+	r.Cause, r.Crashes = shorten(r.Cause), in.crashes
 	if !in.cfg.Follows {
 		return r
 	}
 
 	r.Wants, r.Good = stampOf(in.newest), stampOf(in.fallbacks.Good)
-	r.Crashes, r.Deaths, r.Failure = in.crashes, in.deaths, in.failure
+	r.Deaths, r.Failure = in.deaths, in.failure
 	if p.passed || in.turn == "" { // not before the write that the proof causes anyway
 		r.StartSeconds = int(math.Ceil(in.startTook.Seconds()))
 	}
@@ -187,7 +187,7 @@ func (in *Instance) state() (_ roster.State, cause string) {
 	case in.exited && in.stopAsked:
 		return roster.Ended, roster.CauseStopped
 	case in.exited:
-		return roster.Ended, "the program has ended: " + p.result
+		return roster.Ended, roster.CauseEnded + p.result
 	case in.stopAsked:
 		return roster.Stopping, ""
 	case in.sick:

@@ -68,7 +68,7 @@ func (ProgramLeaving) happen(in *Instance) {
 func (e ProgramEnded) happen(in *Instance) {
 	p := &in.program
 	told := p.state == stopping
-	p.state, p.health, p.result = ended, health{}, cmp.Or(e.Failure, "exit status 0")
+	p.state, p.health, p.result = ended, health{}, cmp.Or(e.Failure, roster.CleanExit)
 	if in.cfg.Follows && !told && !in.stopAsked && in.restart.settings == nil {
 		in.judgeExit(e.Failure)
 	}
