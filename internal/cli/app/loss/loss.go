@@ -34,8 +34,9 @@ func ByName(a, b Key) int { return strings.Compare(a.Name, b.Name) }
 
 // Origin lists the keys from which something was made.
 type Origin struct {
-	At   follow.Position // at which all keys existed
-	Keys []Key           // sorted
+	// At is where the keys existed. Those of one group may be newer, as in recalled settings.
+	At   follow.Position
+	Keys []Key // sorted
 	// TrustsRevision adds a fourth proof, for a compacted history: any key of the origin is left,
 	// so the cluster was not emptied, and its revision has neither gone back nor leapt, so it was
 	// not restored. That misses a restore with a small raise, which leads to a whole earlier state.
@@ -72,7 +73,14 @@ func comesAndGoes(kv *mvccpb.KeyValue) bool {
 	case keylayout.RoleLock, keylayout.RoleTask, keylayout.RoleClaim, keylayout.RoleRecord:
 		return true
 	}
-	return false
+	return IsConfirmation(kv)
+}
+
+// IsConfirmation reports whether a person confirms with a key that the keys below it are gone. It
+// is the empty key of a folder, which gives no variable and no file, and has a lease, so that it
+// goes by itself. Only its write counts: in a backup, the key confirms nothing.
+func IsConfirmation(kv *mvccpb.KeyValue) bool {
+	return kv.Lease != 0 && len(kv.Value) == 0 && strings.HasSuffix(string(kv.Key), "/")
 }
 
 // Group is one range that was read.
@@ -134,7 +142,9 @@ func (g Group) withoutReplaced(missing []Key) []Key {
 }
 
 func (g Group) hasLeased() bool {
-	return slices.ContainsFunc(g.Used, func(kv *mvccpb.KeyValue) bool { return kv.Lease != 0 })
+	return slices.ContainsFunc(g.Used, func(kv *mvccpb.KeyValue) bool {
+		return kv.Lease != 0 && !IsConfirmation(kv)
+	})
 }
 
 // Vanished returns the sorted names of the keys that are gone without a proof of their deletion.
@@ -154,9 +164,13 @@ func (o Origin) Vanished(groups []Group, now follow.Position, past History) ([]s
 		}
 		var created map[string]int64
 		var err error
-		if o.At.Revision > 0 && o.At.Revision <= now.Revision {
+		revision := o.At.Revision
+		for _, key := range gone {
+			revision = max(revision, key.Created)
+		}
+		if o.At.Revision > 0 && revision <= now.Revision {
 			all := follow.Range{From: gone[0].Name, To: follow.Key(gone[len(gone)-1].Name).To}
-			created, err = past(all, o.At.Revision)
+			created, err = past(all, revision)
 		}
 		compacted := errors.Is(err, rpctypes.ErrCompacted)
 		if err != nil && !compacted {

@@ -281,3 +281,17 @@ func FuzzAnOriginIsReadAsItIsWritten(f *testing.F) {
 		}
 	})
 }
+
+func TestTheConfirmationForRunIsNoKeyOfAFile(t *testing.T) {
+	bothTargets(t, func(t *testing.T, args string, shown func() string) {
+		m := clitest.Start(t, commands)
+		m.Put(0, "/app/a", "a", "/app/web/x", "")
+		lease := m.NewLease()
+		m.Put(lease, "/app/web/", "")
+		m.OK("render " + args)
+		m.EndLease(lease)
+		m.CompactAll()
+		m.OK("render " + args)
+		require.Equal(t, "a", shown())
+	})
+}

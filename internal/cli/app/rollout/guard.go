@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
@@ -25,9 +23,6 @@ func NewGuard(local Fallbacks, cluster uint64) *Guard {
 	}
 	s := local.Known[0]
 	at := follow.Position{Cluster: cluster, Revision: s.Stamp.Revision}
-	for _, kv := range slices.Concat(s.Keys...) { // recalled settings may have newer layers
-		at.Revision = max(at.Revision, kv.ModRevision)
-	}
 	g.origin.At, g.origin.Keys = at, loss.KeysOf(groupsOf(s))
 	return g
 }
@@ -40,13 +35,6 @@ func groupsOf(s *Settings) (groups []loss.Group) {
 	return groups
 }
 
-// IsConfirmation reports whether a person confirms with a key that the keys below it are gone. It
-// is the empty key of a folder, which gives no variable and no file, and has a lease, so that it
-// goes by itself. Only its write counts: in a backup, the key confirms nothing.
-func IsConfirmation(kv *mvccpb.KeyValue) bool {
-	return kv.Lease != 0 && len(kv.Value) == 0 && strings.HasSuffix(string(kv.Key), "/")
-}
-
 // See notes the deletions and the confirmations of an update.
 func (g *Guard) See(u follow.Update) {
 	if u.Listed {
@@ -57,7 +45,7 @@ func (g *Guard) See(u follow.Update) {
 		switch name := string(c.KV.Key); {
 		case c.Kind == follow.Deleted:
 			deleted[name] = true
-		case IsConfirmation(c.KV):
+		case loss.IsConfirmation(c.KV):
 			g.forget(func(key loss.Key) bool { return strings.HasPrefix(key.Name, name) })
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
@@ -87,4 +88,52 @@ func TestAConfirmationIsNoSetting(t *testing.T) {
 	require.True(t, hasRole(&mvccpb.KeyValue{Key: []byte("app/"), Lease: 7}))
 	require.False(t, hasRole(&mvccpb.KeyValue{Key: []byte("app/hosts/")}), "an empty list")
 	require.False(t, hasRole(&mvccpb.KeyValue{Key: []byte("app/token"), Lease: 7}))
+}
+
+func TestACopyMayHaveLayersOfTwoRevisions(t *testing.T) {
+	server, app := fakekv.Start(t), Source{Prefixes: []string{"app/", "canary/"}}
+	kv, err := client.New(client.Config{Endpoints: []string{server.Addr}})
+	require.NoError(t, err)
+	defer func() { _ = kv.Close() }()
+	read := func() Reading {
+		reading, err := app.Read(t.Context(), kv)
+		require.NoError(t, err)
+		return reading
+	}
+	del := func(key string) {
+		_, err := kv.Delete(t.Context(), key)
+		require.NoError(t, err)
+	}
+	server.Set("app/a=1")
+	server.Set("app/b=2")
+	good := read()
+	del("app/b")
+	server.Set("canary/a=3")
+	// A canary that starts now gets the last good settings of the others, and its own newest ones.
+	recalled := app.Settings(good.At.Revision,
+		[][]*mvccpb.KeyValue{good.Settings.Keys[0], read().Settings.Keys[1]})
+	del("canary/a")
+
+	local := rollout.Fallbacks{Known: []*rollout.Settings{recalled}}
+	app.Guard = rollout.NewGuard(local, good.At.Cluster)
+	require.NoError(t, read().Settings.Refusal)
+}
+
+func TestOnlyTheWriteOfAConfirmationCounts(t *testing.T) {
+	app, at := Source{Prefixes: []string{"app/"}}, follow.Position{Cluster: 1, Revision: 2}
+	a := &mvccpb.KeyValue{Key: []byte("app/a"), CreateRevision: 2}
+	b := &mvccpb.KeyValue{Key: []byte("app/b"), CreateRevision: 3}
+	whole := app.Settings(3, [][]*mvccpb.KeyValue{{a, b}})
+	restored := app.Settings(2, [][]*mvccpb.KeyValue{{a}})
+	guard := rollout.NewGuard(rollout.Fallbacks{Known: []*rollout.Settings{whole}}, 1)
+	confirmation := []follow.Change{{KV: &mvccpb.KeyValue{Key: []byte("app/"), Lease: 7}}}
+
+	for _, inBackup := range []bool{true, false} {
+		update := follow.Update{Changes: confirmation, Listed: inBackup}
+		guard.See(update)
+		require.True(t, changesAny(update, restored), "the reader must check again")
+		checked, err := guard.Check(restored, at, nil)
+		require.NoError(t, err)
+		require.Equal(t, inBackup, checked.LacksKeys())
+	}
 }

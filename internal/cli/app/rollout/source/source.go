@@ -134,7 +134,7 @@ func changesAny(update follow.Update, last *rollout.Settings) bool {
 		had := slices.ContainsFunc(last.Keys, func(keys []*mvccpb.KeyValue) bool {
 			return len(follow.Key(string(c.KV.Key)).Of(keys)) > 0
 		})
-		return had || (c.Kind == follow.Put && (!hasRole(c.KV) || rollout.IsConfirmation(c.KV)))
+		return had || (c.Kind == follow.Put && (!hasRole(c.KV) || loss.IsConfirmation(c.KV)))
 	})
 }
 
@@ -155,7 +155,7 @@ func (s Source) keysIn(f *follow.Follower) (keys [][]*mvccpb.KeyValue) {
 
 // hasRole keeps locks, tasks, instances and confirmations out: they may lie below a prefix.
 func hasRole(kv *mvccpb.KeyValue) bool {
-	return rollout.IsConfirmation(kv) ||
+	return loss.IsConfirmation(kv) ||
 		keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease) != keylayout.RoleSetting
 }
 

@@ -61,3 +61,16 @@ func TestACopyOutlastsOtherErrors(t *testing.T) {
 	k.removeIfRefused(listingError{rpctypes.ErrPermissionDenied})
 	require.FileExists(t, k.file.Path)
 }
+
+func TestTheNextProcessKnowsOfALoss(t *testing.T) {
+	k, emptied := keeperWithFile(t), follow.Position{Cluster: savedAt.Cluster, Revision: 1}
+	lacking, err := rollout.NewGuard(k.Fallbacks, k.Cluster).
+		Check(k.file.Source.Settings(1, [][]*mvccpb.KeyValue{nil}), emptied, nil)
+	require.NoError(t, err)
+	k.note(source.Reading{Settings: lacking, At: emptied})
+
+	next := copyKeeper{file: k.file, say: t.Errorf}
+	next.load()
+	require.True(t, next.usable())
+	require.Zero(t, next.Cluster, "in its own cluster, a compaction may stand for a deletion")
+}
