@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -86,4 +87,51 @@ func TestRolloutTakesADeletionThatACompactionHasHidden(t *testing.T) {
 	f.boot(m)
 	f.awaitColor("blue", m)
 	require.NotContains(t, m.out.String(), "no deletion")
+}
+
+func TestRunWithoutWatchKeepsTheFilesThatAClusterHasLost(t *testing.T) {
+	f := newFleet(t, 0)
+	run := func(flags ...string) (string, error) {
+		cmd := exec.Command(process.Binary, slices.Concat([]string{"run", "--files", "files=conf"},
+			flags, []string{"--", "sh", "-c", "cat conf/*"})...)
+		cmd.Dir, cmd.Env = f.dir, append(os.Environ(), "ETCDCTL_ENDPOINTS="+f.member.Client)
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	shows := func(want string) {
+		out, err := run()
+		require.NoError(t, err, out)
+		require.Equal(t, want, out)
+	}
+	compact := func() {
+		_, revision, _ := strings.Cut(f.output("put", "x", "", "-w", "fields"), `"Revision" : `)
+		f.output("compaction", strings.Fields(revision)[0])
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		f.output("put", "files/"+name, name)
+	}
+	shows("abc")
+	f.output("del", "files/c")
+	compact()
+	shows("ab")
+
+	f.member.Kill()
+	f.member.Dir = filepath.Join(f.dir, "emptied")
+	f.member.Start()
+	f.output("put", "config/color", "blue") // so that the next key gets its old revision
+	f.output("put", "files/a", "A")
+	var refusal string
+	for _, flags := range [][]string{nil, {"--service", "web", "--addr", "127.0.0.1:1"}} {
+		var err error
+		refusal, err = run(flags...)
+		require.Error(t, err, refusal)
+		require.Contains(t, refusal, `the cluster lacks "files/b", and shows no deletion`)
+		require.FileExists(t, filepath.Join(f.dir, "conf", "b"))
+		for range 10 { // the compaction must not turn the loss into a deletion
+			compact()
+		}
+	}
+	_, line, _ := strings.Cut(refusal, "that they are gone:\n")
+	require.NoError(t, exec.Command("sh", "-c", line).Run())
+	shows("A")
 }

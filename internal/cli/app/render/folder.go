@@ -148,10 +148,14 @@ func (f *folder) refuseLoss(ctx context.Context, keys *keyCopy, root *os.Root, g
 	if err != nil {
 		return err
 	}
-	return f.origin.refuseLoss(slices.DeleteFunc(names, func(key string) bool {
-		_, err := root.Lstat(filepath.FromSlash(key[len(f.prefix):]))
-		return err != nil
-	}))
+	return f.origin.refuseLoss(withFiles(root, f.prefix, names))
+}
+
+// withFiles drops the keys that have no file.
+func withFiles(root *os.Root, prefix string, keys []string) []string {
+	return slices.DeleteFunc(keys, func(key string) bool {
+		return !existsIn(root, key[len(prefix):])
+	})
 }
 
 func (f *folder) close() {

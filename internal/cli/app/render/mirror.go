@@ -12,8 +12,11 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 // Copies of a program that start together each need the lock for a moment.
@@ -23,8 +26,8 @@ const (
 )
 
 // Mirror writes a folder as "cairn render PREFIX DIR" does, for a caller that chooses the keys
-// itself. These may be older than the files, so it asks for no proof that a key was deleted. And it
-// replaces only its own files, because it could not bring another one back.
+// itself. These may be older than the files, so Write asks for no proof that a key was deleted. And
+// it replaces only its own files, because it could not bring another one back.
 type Mirror struct {
 	Prefix string // ends with a slash
 	Dir    string
@@ -141,6 +144,41 @@ func (m *Mirror) filesOf(kvs []*client.KeyValue, ignoreCase bool) ([]file, error
 		return nil, fmt.Errorf("no key is below %q: `cairn ls` shows the prefixes", m.Prefix)
 	}
 	return files, nil
+}
+
+// RefuseLoss comes before Write, for a caller without a guard of its own. It takes the newest keys,
+// which were read at a position, and fails if they lack one that has a file, without a proof of its
+// deletion. It holds the folder until Release.
+func (m *Mirror) RefuseLoss(
+	a *frame.Session, kvs []*client.KeyValue, at follow.Position, past loss.History,
+) error {
+	root, err := m.open()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }()
+	record, err := loadRecord(root, m.Prefix)
+	if err != nil {
+		return err
+	}
+	o, err := loadOrigin(root, m.Dir, ".", record.tag)
+	if err != nil {
+		return err
+	}
+	groups := []loss.Group{{Range: follow.Prefix(m.Prefix), All: kvs, Used: kvs}}
+	// Weeks may lie between two starts, so a compaction often hides a deletion.
+	last := loss.Origin{At: o.at, Keys: o.keys, TrustsRevision: true}
+	names, err := last.Vanished(groups, at, past)
+	if err != nil {
+		return err
+	}
+	defer o.save(a, record.tag)
+	if err := o.refuseLoss(withFiles(root, m.Prefix, names)); err != nil {
+		o.at = follow.Position{} // a later compaction must not turn the loss into a deletion
+		return fmt.Errorf("%s stays as it is: %w", words.Shown(m.Dir), err)
+	}
+	o.accept(groups, at)
+	return nil
 }
 
 // Write brings the folder to the state of the sorted keys, which it decrypts. It holds the folder

@@ -1,15 +1,19 @@
 package runcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
 	"strings"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/localpath"
+	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/render"
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
+	"github.com/cairn-kv/cairn/internal/cli/app/rollout/source"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 )
 
@@ -81,6 +85,34 @@ func (o *options) releaseFolders() {
 	for _, folder := range o.folders {
 		folder.Release()
 	}
+}
+
+// readOnce reads the settings of a program without --watch, which has no local copy. Only its
+// folders tell which keys the cluster has lost.
+func (o *options) readOnce(
+	ctx context.Context, a *frame.Session, c *client.Client,
+) (source.Reading, error) {
+	newest, err := o.source().Read(ctx, c)
+	if err != nil || newest.Settings.Refusal != nil || o.refuseLoss(ctx, a, c, newest) == nil {
+		return newest, err
+	}
+	// Another copy of the program may have written newer keys, before this one had the folder.
+	if newest, err = o.source().Read(ctx, c); err != nil || newest.Settings.Refusal != nil {
+		return newest, err
+	}
+	return newest, o.refuseLoss(ctx, a, c, newest)
+}
+
+func (o *options) refuseLoss(
+	ctx context.Context, a *frame.Session, c *client.Client, r source.Reading,
+) error {
+	for i, folder := range o.folders {
+		keys := r.Settings.Keys[len(o.prefixes)+i]
+		if err := folder.RefuseLoss(a, keys, r.At, loss.HistoryOf(ctx, c)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeFiles takes settings that examine has accepted. No program may run meanwhile.

@@ -70,7 +70,7 @@ is down.`,
 func (o *options) replaceProcess(a *frame.Session, cmd *cobra.Command) error {
 	var settings *rollout.Settings
 	err := a.WithCluster(cmd, frame.TextOnly, func(ctx context.Context, c *client.Client) error {
-		newest, err := o.source().Read(ctx, c)
+		newest, err := o.readOnce(ctx, a, c)
 		if err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout/localcopy"
+	"github.com/cairn-kv/cairn/internal/cli/app/rollout/source"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise/service"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
@@ -76,6 +77,10 @@ func (o *options) instance(a *frame.Session, cluster client.Config) service.Conf
 		owner := localcopy.Owner{Endpoints: cluster.Endpoints, User: userOf(cluster),
 			Service: o.service}
 		cfg.Copy = localcopy.Of(a.Env, owner, cfg.Source)
+	} else {
+		cfg.ReadOnce = func(ctx context.Context, c *client.Client) (source.Reading, error) {
+			return o.readOnce(ctx, a, c)
+		}
 	}
 	if o.service != "" {
 		cfg.Listing = &service.Listing{Name: o.service, Layout: o.layout, Addr: o.addr,

@@ -200,8 +200,12 @@ func (o outage) GRPCStatus() *status.Status { return status.New(codes.Unavailabl
 
 // ask does all that the cluster may refuse.
 func (d *driver) ask(next *contact) (err error) {
+	read := d.guarded.Read
+	if d.ReadOnce != nil {
+		read = d.ReadOnce
+	}
 	if len(d.Source.Prefixes) > 0 {
-		if next.reading, err = d.guarded.Read(d.ctx, next.client); err != nil {
+		if next.reading, err = read(d.ctx, next.client); err != nil {
 			return err
 		}
 	}

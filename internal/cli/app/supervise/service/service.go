@@ -22,6 +22,8 @@ type Config struct {
 	Source  source.Source // without prefixes if it has no settings
 	Follows bool          // it takes each change of them
 	Copy    localcopy.File
+	// ReadOnce, if set, replaces Source.Read for an instance that takes no changes.
+	ReadOnce func(context.Context, *client.Client) (source.Reading, error)
 
 	// CheckPause is the time between two health checks: a second, unless a benchmark shortens it.
 	CheckPause time.Duration
