@@ -29,6 +29,9 @@ type Edit struct {
 	Parts  []Part // its newest requests, the newest first
 	// Leased marks the deletion of keys of one lease. Their owner may have let them go.
 	Leased bool
+	// Open marks a deletion whose keys are still missing in part, and after which only puts of its
+	// other keys have come, one at a time. That is the work of programs that have gone on.
+	Open bool
 }
 
 // Part is one request of an Edit.
@@ -46,11 +49,15 @@ func (e Edit) MainKind() RunKind {
 	return RunKind(max(0, slices.IndexFunc(e.Counts[:], func(keys int64) bool { return keys > 0 })))
 }
 
-// Offered returns the edit that an undo takes if the user has chosen none: the newest. Programs
-// release keys with a lease all the time, so such a deletion counts only if there is nothing else.
+// Offered returns the edit that an undo takes if the user has chosen none: the newest, unless a
+// deletion is Open. Programs release keys with a lease all the time, so such a deletion counts only
+// if there is nothing else.
 func Offered(edits []Edit) (_ Edit, found bool) {
 	if len(edits) == 0 {
 		return Edit{}, false
+	}
+	if i := slices.IndexFunc(edits, func(e Edit) bool { return e.Open }); i >= 0 {
+		return edits[i], true
 	}
 	return edits[max(0, slices.IndexFunc(edits, func(e Edit) bool { return !e.Leased }))], true
 }
@@ -85,7 +92,30 @@ func (f *RunFinder) Edits(n int) (edits []Edit) {
 	edits = append(edits, f.leasedEdits()...)
 	end := func(e Edit) int64 { return endOf(e.Root != "", e.First, e.Last) }
 	slices.SortFunc(edits, func(a, b Edit) int { return cmp.Compare(end(b), end(a)) })
+	i := slices.IndexFunc(edits, func(e Edit) bool {
+		return e.Root != "" || (!e.Leased && e.OnlyDeletes())
+	})
+	if i >= 0 && edits[i].Root == "" {
+		edits[i].Open = f.isOpen(edits[i])
+	}
 	return edits
+}
+
+// isOpen takes a deletion. See Edit.Open.
+func (f *RunFinder) isOpen(e Edit) bool {
+	missing := e.Keys
+	for r := range f.plainRequests() {
+		switch {
+		case r.revision <= e.Last:
+		case r.changes > 1:
+			return false
+		case r.kind == Creation && e.Revisions.Has(r.freed):
+			missing--
+		case r.kind != Overwrite || r.created < e.First:
+			return false
+		}
+	}
+	return missing > 0
 }
 
 // endOf returns the revision at which a user has finished an edit. Kubernetes may go on with a

@@ -144,6 +144,17 @@ func TestTheNewestEditIsOffered(t *testing.T) {
 		"-a/password 9s =a/x": "11 ~1", "=a/x 9s =a/new": "11 +1", "-a/ttl": "10 -1 leased",
 		"-a/password 9s =a/x 9s =a/x 9s =a/x": "13 ~1",
 		"-a/x -a/ttl":                         "10 -1", // its owner may have let it go
+
+		// A program writes a deleted key again.
+		"-a/x*3 =a/x0":                  "10 -3",
+		"-a/x*3 =a/x0 9s =a/x0 =a/x1":   "10 -3",
+		"-a/x -a/y =a/x":                "10-11 -2",
+		"-a/x*2 =a/x0 9s =a/x1":         "12 +1", // no key is missing
+		"-a/x*3 =a/x*2":                 "11 +2", // a person has applied fewer keys
+		"-a/x*3 =a/y 9s =a/x0 9s =a/x0": "13 ~1",
+		"-a/x*3 =a/new 9s =a/x0":        "12 +1",
+		"-a/y 9s -a/x*3 =a/y":           "12 +1",
+		"-a/x*3,=a/y =a/x0":             "11 +1",
 	} {
 		e, found := Offered(play(script).Edits(1))
 		require.True(t, found, script)

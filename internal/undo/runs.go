@@ -86,6 +86,8 @@ type request struct {
 	lease     int64 // if all keys have the same one
 	oldest    int64 // the earliest revision of what it has destroyed: a key, or a value
 	reborn    int64 // the latest revision at which a key that it creates was created before
+	freed     int64 // the revision that has deleted the last key that it creates, or 0
+	created   int64 // the revision that has created the last key that it overwrites
 	newest    int64 // the latest revision of a value that it has destroyed
 	owned     int64 // see Run.Owned
 	endsTask  bool  // a worker has finished a task, which is no mistake
@@ -132,10 +134,12 @@ type RunFinder struct {
 	forgot   [Creation + 1]bool
 	leased   []request // the newest deletions of settings that had one lease
 	objects  intent.Tracker
-	skipped  request // the last revision that began with locks or instances
-	// ended has the revisions that have created the deleted keys, by a hash of the key.
-	ended map[uint64]int64
+	skipped  request         // the last revision that began with locks or instances
+	ended    map[uint64]life // of the deleted keys, by a hash of the key
 }
+
+// life has the revisions that have created and deleted a key.
+type life struct{ created, deleted int64 }
 
 // Add takes the next change. For a lock, an instance, or a write that changes nothing, the result
 // is Automatic, too.
@@ -192,12 +196,14 @@ func (f *RunFinder) noteLife(r *request, c Change, kind RunKind) {
 	switch key := hash.Sum64(); {
 	case c.Deleted:
 		if f.ended == nil || len(f.ended) == maxEnded {
-			f.ended = map[uint64]int64{}
+			f.ended = map[uint64]life{}
 		}
-		f.ended[key] = c.Previous.GetCreateRevision()
+		f.ended[key] = life{c.Previous.GetCreateRevision(), c.Revision}
 	case kind == Creation:
-		r.reborn = max(r.reborn, f.ended[key])
+		r.reborn, r.freed = max(r.reborn, f.ended[key].created), f.ended[key].deleted
 		delete(f.ended, key)
+	default:
+		r.created = c.Kv.CreateRevision
 	}
 }
 

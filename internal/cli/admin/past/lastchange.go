@@ -52,8 +52,11 @@ func (o *OldKeys) LastChange(ctx context.Context, c *client.Client, flags string
 		return Offer{}, o.noChange(h)
 	}
 	if newest := edits[0]; newest.First != edit.First {
-		h.Note("A newer deletion of keys with a lease, which their owner may have let go: %s.",
-			h.describeRun(newest.Run))
+		what := "change, which writes deleted keys again"
+		if newest.Leased {
+			what = "deletion of keys with a lease, which their owner may have let go"
+		}
+		h.Note("A newer %s: %s.", what, h.describeRun(newest.Run))
 		h.Note("To undo that one: %s", h.commandFor(newest.Run))
 	}
 	offer := Offer{Edit: edit, Ambiguous: h.offerDeletions(edit)}

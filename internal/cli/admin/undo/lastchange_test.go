@@ -82,12 +82,30 @@ func TestTheDeletionBeforeTheNewestChangeHasItsCommand(t *testing.T) {
 	m := clitest.Start(t, commands)
 	m.Put(0, "a/color", "blue", "a/size", "10")
 	m.OK("del a/ --prefix")
-	m.Put(0, "a/color", "green")
+	m.Put(0, "a/new", "x")
 	_, stderr := m.Run(1, "", "undo a/ --yes")
 	earlier := regexp.MustCompile(`To undo that one: cairn (.*)`).FindStringSubmatch(stderr)
 	require.NotNil(t, earlier, stderr)
 	m.OK(earlier[1] + " --yes")
-	require.Equal(t, map[string]string{"a/color": "green", "a/size": "10"}, m.All())
+	require.Equal(t, map[string]string{"a/color": "blue", "a/size": "10", "a/new": "x"}, m.All())
+}
+
+func TestAProgramThatWritesADeletedKeyAgainHidesNoDeletion(t *testing.T) {
+	for _, writes := range []int{1, 3} {
+		t.Run(fmt.Sprint(writes), func(t *testing.T) {
+			m := clitest.Start(t, commands)
+			m.Put(0, "a/color", "blue", "a/size", "10")
+			m.OK("del a/ --prefix")
+			for i := range writes {
+				m.Put(0, "a/color", fmt.Sprint("green", writes-i))
+			}
+			preview, stderr := m.Run(0, "", "undo a/")
+			require.Contains(t, preview, "To do it: cairn undo a/ --revisions 3 ")
+			require.Contains(t, stderr, "A newer change, which writes deleted keys again: 1 key")
+			m.OK("undo a/ --yes")
+			require.Equal(t, map[string]string{"a/color": "green1", "a/size": "10"}, m.All())
+		})
+	}
 }
 
 func TestUndoWithoutAMomentDoesNotTakeAPartOfTheLastDeletion(t *testing.T) {
@@ -172,4 +190,14 @@ func TestLocksInTheMiddleOfASpanAreNoPartOfIt(t *testing.T) {
 	require.NotContains(t, m.OK("undo '' --revisions 3-5"), "running programs")
 	require.Contains(t, m.OK("undo '' --revisions 4"), "1 of running programs")
 	require.Contains(t, m.OK("undo "+lock+" --revisions 3-5"), "1 key to delete")
+}
+
+func TestAnUndoThatLeavesTheLastDeletionIsNoSuccess(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a/1", "x")
+	m.OK("del a/1")
+	m.Put(0, "a/new", "x")
+	m.Put(m.NewLease(), "a/new", "y") // so the newest change has nothing to undo
+	_, stderr := m.Run(1, "", "undo a/ --yes")
+	require.Contains(t, stderr, "the last change has nothing to bring back")
 }
