@@ -205,7 +205,16 @@ test("one revision of a loop can be undone", async () => {
   const revisions = [];
   for (let i = 0; i < 14; i++) revisions.push(Number((await put(`loop/${i}`, "bad")).header.revision));
   const only = (i) => page.getByRole("link", { name: `Only revision ${revisions[i].toLocaleString("en-GB")}` });
-  const page = await open("undo?p=loop/");
+  // A member would part the loop at a pause. TestTheRowOfALoop has the form of this row.
+  const changed = (keys) => ({ added: 0, changed: keys, deleted: 0 });
+  const parts = revisions.map((revision, i) => ({ ...changed(1), revision, prefix: base64(`loop/${i}`) }));
+  const loop = {
+    ...changed(14), first: revisions[0], last: revisions[13], revisions: revisions.join(), time: 0, user: "root",
+    keys: 14, key: base64("loop/0"), folder: base64("loop/"), subjects: [], requests: 14, parts: parts.reverse().slice(0, 10),
+  };
+  const page = await open("keys?p=loop/");
+  await page.route("**/ui/undo/runs", (r) => r.fulfill({ json: { runs: [loop], after: 1, more: false, offered: loop.revisions } }));
+  await page.goto(page.url().replace(/#.*/, "#/undo?p=loop/"));
   await editing(page);
   await page.getByText("Choose one of its 14 requests").click();
   await only(12).click();
@@ -221,6 +230,8 @@ test("one revision of a loop can be undone", async () => {
 
 test("the undo of a Move brings the keys back to their old name", async () => {
   await fill(130, (i) => [`live/${i}`, "x"]);
+  const revision = async () => Number((await call("v3/kv/range", { key: base64("any") })).header.revision);
+  const before = await revision();
   const page = await open("keys?p=live/");
   await editing(page);
   await press(page, "Actions for these keys");
@@ -228,7 +239,7 @@ test("the undo of a Move brings the keys back to their old name", async () => {
   await page.getByLabel("New prefix").fill("oops/");
   await confirm(page, "Move to another prefix");
   await page.getByText("Moved: 130 of 130").waitFor();
-  const undo = await open("undo?p=oops/");
+  const undo = await open(`undo?p=oops/&id=${before + 1}-${await revision()}`); // a pause would make two rows
   await editing(undo);
   await undo.getByText(/only a part of a change.*live\//).waitFor();
   await undo.getByText("No key is ticked.").waitFor();

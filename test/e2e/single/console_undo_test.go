@@ -188,6 +188,13 @@ func TestConsoleUndoHasThePermissionsOfItsCaller(t *testing.T) {
 	testtime.Until(t, "the user of the write", func() bool {
 		return p.ask(http.StatusOK, "runs", "app/", q).Runs[0].User == "ann"
 	})
+
+	p.commit(client.OpPut("app/own", "2"))
+	testtime.Until(t, "the put of another user", func() bool {
+		last = p.ask(http.StatusOK, "runs", "app/", q).Runs[0]
+		return last.OtherUser
+	})
+	require.Empty(t, last.User)
 }
 
 func TestConsoleUndoRefuses(t *testing.T) {
