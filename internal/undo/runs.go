@@ -139,7 +139,10 @@ type RunFinder struct {
 }
 
 // life has the revisions that have created and deleted a key.
-type life struct{ created, deleted int64 }
+type life struct {
+	created int64
+	deleted int64
+}
 
 // Add takes the next change. For a lock, an instance, or a write that changes nothing, the result
 // is Automatic, too.
