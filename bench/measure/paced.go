@@ -41,8 +41,12 @@ func pacedScenes(p *Plan) []*scene {
 		scenes = append(scenes, paced(fmt.Sprintf("a registry of %d instances", instances),
 			registryLoad(instances), nil, registryTargets(size)...))
 	}
+	compactingNodes := p.PacedNodes * 3 / 4
 	return append(scenes,
 		kubernetes(p.PacedNodes/20, times(report.CPUPerSecond, 0.75), times(report.Memory, 0.95)),
+		paced(fmt.Sprintf("Kubernetes with %d nodes and a compaction", compactingNodes),
+			kubernetesLoad(compactingNodes, (*controlPlane).compactOnce), kubeadmFlags,
+			times(report.CPUPerSecond, 0.7), times(report.WriteP99, 1), times(report.ListPage, 1)),
 		kubernetes(p.PacedNodes, times(report.CPUPerSecond, 0.75), times(report.Memory, 0.5)))
 }
 
@@ -121,6 +125,8 @@ type openLoop struct {
 	measuring atomic.Bool
 	calls     histogram
 	renewals  histogram
+	writes    histogram // of Kubernetes; they are calls, too
+	pages     histogram
 	failed    atomic.Int64
 	lost      atomic.Int64 // leases
 	renewing  atomic.Int64 // renewals of the measurement that have no response yet
@@ -206,12 +212,18 @@ func (l *openLoop) stop() {
 func (l *openLoop) call(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, pacedCallLimit)
 	defer cancel()
+	defer l.timeInto(&l.calls)()
+	return l.countFailure(f(ctx))
+}
+
+// timeInto times work that begins during the measurement, until end is called.
+func (l *openLoop) timeInto(h *histogram) (end func()) {
 	counts, begin := l.measuring.Load(), time.Now()
-	err := f(ctx)
-	if counts {
-		l.calls.add(time.Since(begin))
+	return func() {
+		if counts {
+			h.add(time.Since(begin))
+		}
 	}
-	return l.countFailure(err)
 }
 
 // countFailure counts err, if it is not nil, and returns it.
@@ -274,6 +286,12 @@ func (l *openLoop) into(sample report.Sample) {
 	sample[report.Failed], sample[report.Lost] = float64(l.failed.Load()), float64(l.lost.Load())
 	if l.renewals.count.Load() > 0 {
 		sample[report.RenewalP99] = l.renewals.quantile(0.99)
+	}
+	if l.writes.count.Load() > 0 {
+		sample[report.WriteP99] = l.writes.quantile(0.99)
+	}
+	if l.pages.count.Load() > 0 {
+		sample[report.ListPage] = l.pages.mean()
 	}
 }
 

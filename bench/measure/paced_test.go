@@ -15,7 +15,7 @@ func TestPacedLoadsMakeCallsThatSucceed(t *testing.T) {
 		Want: func(work string) bool { return strings.HasPrefix(work, "paced: ") }}
 	rep, err := r.Do(t.Context())
 	require.NoError(t, err)
-	require.Len(t, rep.Rows, 3+len(registrySizes))
+	require.Len(t, rep.Rows, 4+len(registrySizes))
 	for _, row := range rep.Rows {
 		for _, m := range []report.Metric{report.Failed, report.Lost} {
 			require.Equal(t, &report.Figure{Metric: m, Etcd: report.Values{0},
@@ -23,6 +23,10 @@ func TestPacedLoadsMakeCallsThatSucceed(t *testing.T) {
 		}
 		for _, m := range []report.Metric{report.CPUPerSecond, report.Memory} {
 			require.Positive(t, row.Figure(m).Gain(), "%s: %s", row.Work, m)
+		}
+		if strings.Contains(row.Work, "Kubernetes") {
+			require.Positive(t, row.Figure(report.WriteP99).Gain(), row.Work)
+			require.Positive(t, row.Figure(report.ListPage).Gain(), row.Work)
 		}
 	}
 }

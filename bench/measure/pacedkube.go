@@ -52,6 +52,7 @@ type controlPlane struct {
 	clients   [apiServers][]*clientv3.Client // by resource
 	revisions sync.Map                       // by key, as in the watch cache
 	values    atomic.Int64                   // seeds the next value
+	newest    atomic.Int64                   // the revision of a recent write
 }
 
 // kubeObject is an object of a resource.
@@ -71,7 +72,8 @@ func (o kubeObject) key() string {
 	return fmt.Sprintf("%snamespace-%02d/object-%08d", kubePrefix(o.resource), o.number%50, o.number)
 }
 
-func kubernetesLoad(nodes int) pacedLoad {
+// kubernetesLoad also starts the extra work.
+func kubernetesLoad(nodes int, extra ...func(*controlPlane)) pacedLoad {
 	return func(ctx context.Context, l *openLoop) error {
 		k := &controlPlane{loop: l, nodes: nodes, resources: l.subject.plan.Resources}
 		for _, step := range []func(context.Context) error{k.connect, k.fill, k.watch, k.runNodes} {
@@ -81,6 +83,9 @@ func kubernetesLoad(nodes int) pacedLoad {
 		}
 		k.runControllers(ctx)
 		k.runLists()
+		for _, start := range extra {
+			start(k)
+		}
 		return nil
 	}
 }
@@ -140,12 +145,14 @@ func (k *controlPlane) write(ctx context.Context, server int, o kubeObject, op c
 	key := o.key()
 	cached, _ := k.revisions.LoadOrStore(key, int64(0))
 	return k.loop.call(ctx, func(ctx context.Context) error {
+		defer k.loop.timeInto(&k.loop.writes)()
 		r, err := k.client(server, o.resource).Txn(ctx).
 			If(clientv3.Compare(clientv3.ModRevision(key), "=", cached)).
 			Then(op).Else(clientv3.OpGet(key)).Commit()
 		if err != nil {
 			return err
 		}
+		k.newest.Store(r.Header.Revision)
 		if r.Succeeded {
 			k.revisions.Store(key, r.Header.Revision)
 		} else if found := r.Responses[0].GetResponseRange().Kvs; len(found) > 0 {
@@ -256,8 +263,17 @@ func (k *controlPlane) runControllers(ctx context.Context) {
 	})
 }
 
-// runLists gives each measurement lists of pods from the store. The model has no compaction: one in
-// each measurement would be up to 30 times as many as an API server makes.
+// compactOnce compacts the filled store after a third of the measurement. That is up to 30 times as
+// often as an API server compacts, so only one row does it.
+func (k *controlPlane) compactOnce() {
+	revision := k.newest.Load()
+	k.loop.after(k.loop.subject.plan.Paced/3, func(ctx context.Context) error {
+		_, err := k.client(0, kubeLeases).Compact(ctx, revision)
+		return err
+	})
+}
+
+// runLists gives each measurement lists of pods from the store.
 func (k *controlPlane) runLists() {
 	length := k.loop.subject.plan.Paced
 	for at := min(length, podListEvery) / 2; at < length; at += podListEvery {
@@ -273,8 +289,10 @@ func (k *controlPlane) listPods(ctx context.Context, server int) error {
 	from, revision := kubePrefix(kubePods), int64(0)
 	end := clientv3.GetPrefixRangeEnd(from)
 	for range pages {
+		begin := time.Now()
 		r, err := k.client(server, kubePods).Get(ctx, from, clientv3.WithRange(end),
 			clientv3.WithLimit(pageSize), clientv3.WithRev(revision))
+		k.loop.pages.add(time.Since(begin))
 		if err != nil || !r.More {
 			return err
 		}

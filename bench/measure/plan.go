@@ -35,8 +35,8 @@ type Plan struct {
 	Fleet     int // instances of the larger rollout; the smaller one has a tenth
 
 	Instances  int // of one paced registry; the others have from a tenth to 2.5 times as many
-	PacedNodes int // of the larger paced Kubernetes; the smaller one has a twentieth
-	Resources  int // of both
+	PacedNodes int // of the largest paced Kubernetes; the others have a twentieth, and 3/4
+	Resources  int // of each
 
 	ChurnKeys   int // of the larger store with routine compactions; the smaller one has a tenth
 	HotKeys     int // that change many times between two of them

@@ -19,6 +19,8 @@ const (
 	P99        Metric = "latency, p99"
 	Window     Metric = "window of the p99"
 	RenewalP99 Metric = "renewals, p99"
+	WriteP99   Metric = "writes, p99"
+	ListPage   Metric = "a page of a list"
 	Slowed     Metric = "latency, p99, times that before"
 	MaxRead    Metric = "longest read meanwhile"
 	MaxWrite   Metric = "longest write meanwhile"
@@ -73,9 +75,9 @@ const (
 	InApply   Metric = "apply"
 )
 
-var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Window, RenewalP99, Slowed,
-	MaxRead, MaxWrite, Failed, PutP50, PutP99, GetP50, GetP99, Lost, Elections, Calls,
-	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, PageCache, Growth, Size,
+var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Window, RenewalP99, WriteP99,
+	ListPage, Slowed, MaxRead, MaxWrite, Failed, PutP50, PutP99, GetP50, GetP99, Lost, Elections,
+	Calls, CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, PageCache, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
 	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, ColdBytes, ReadBytes,
 	OfChecksum, OfGRPCGo, OfLoad, OfTenth, Passes, OfRestored, OfFewWorkers}
