@@ -43,10 +43,10 @@ func Judge(last *Record, now time.Time, period time.Duration) Verdict {
 	return FarAhead
 }
 
-// MovedByClockChange reports whether a call finds its period done only because daylight saving time
-// has begun in the zone of now. By that clock, a whole period has passed since the last run.
+// MovedByClockChange reports whether a call may find its period done only because daylight saving
+// time has begun in the zone of now. By that clock, a whole period has passed since the last run.
 //
-// The call must not start the command all the same. It looks just like that of a scheduler which
+// The call must neither start the command nor fail. It looks just like that of a scheduler which
 // calls every few minutes, and whose job would run twice.
 func MovedByClockChange(last *Record, now time.Time, period time.Duration) bool {
 	changed, _ := now.ZoneBounds()

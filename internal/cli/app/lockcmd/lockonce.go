@@ -205,13 +205,11 @@ func (j *periodicJob) explainSkip(now time.Time) error {
 			run, ahead, free)
 	case verdict == jobrecord.Ahead:
 		run += fmt.Sprintf(", which is %v ahead of this machine's clock", ahead)
-	case jobrecord.MovedByClockChange(j.last.Record, now, j.period):
-		return fmt.Errorf("the command was not started: %s, and daylight saving time has moved "+
-			"this call into the same period. Half of the period prevents that. To make up for "+
-			"the run, call again after: %s", run, free)
-	case jobrecord.AnHourShort(j.last.Record, now, j.period):
-		run += ". If daylight saving time has moved this call, a run is lost: give the job half " +
-			"of its period"
+	case jobrecord.MovedByClockChange(j.last.Record, now, j.period),
+		jobrecord.AnHourShort(j.last.Record, now, j.period):
+		// It is no error: a scheduler that calls each minute makes the same call, and loses nothing.
+		run += ". If your scheduler calls only once per period, daylight saving time has moved " +
+			"this call, and a run is lost: give such a job half of its period"
 	}
 	_, _ = fmt.Fprintf(j.Stderr, "Skipped: %s.\n", run)
 	return nil

@@ -1,6 +1,7 @@
 package lockcmd
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +24,20 @@ func TestACallSaysThatDaylightSavingTimeHasCostItsRun(t *testing.T) {
 
 	require.NoError(t, j.explainSkip(j.last.Started.Add(time.Minute)))
 	require.NotContains(t, stderr.String(), "daylight")
-	require.ErrorContains(t, j.explainSkip(next), "daylight saving time has moved this call")
-	require.NoError(t, j.explainSkip(next.UTC()), "only its scheduler has that zone")
-	require.Contains(t, stderr.String(), "If daylight saving time has moved this call")
+	for _, now := range []time.Time{next, next.UTC()} { // or only its scheduler has that zone
+		stderr.Reset()
+		require.NoError(t, j.explainSkip(now))
+		require.Contains(t, stderr.String(), "daylight saving time has moved this call")
+	}
+}
+
+func TestACallInEachMinuteDoesNotFailWhenDaylightSavingTimeBegins(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	require.NoError(t, err)
+	j := periodicJob{Session: &frame.Session{Program: &frame.Program{Stderr: io.Discard}},
+		lockRequest: &lockRequest{name: "job", period: 24 * time.Hour}}
+	j.last.Record = &jobrecord.Record{Started: time.Date(2027, 3, 28, 0, 0, 1, 0, time.UTC)}
+	for now := j.last.Started.In(berlin); !j.isDue(now); now = now.Add(time.Minute) {
+		require.NoError(t, j.explainSkip(now), now)
+	}
 }
