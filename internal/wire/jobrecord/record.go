@@ -88,7 +88,10 @@ func (r *Record) isInBounds() bool {
 		times = append(times, p.From, p.To)
 	}
 	const lastYear = 9000 // leaves room for a period
-	isOutside := func(t time.Time) bool { return t.Before(time.Time{}) || t.Year() > lastYear }
+	isOutside := func(t time.Time) bool {
+		_, err := t.MarshalJSON() // Go reads the zone +24:00, but does not write it
+		return err != nil || t.Before(time.Time{}) || t.Year() > lastYear
+	}
 	return !r.Started.IsZero() && !slices.ContainsFunc(times, isOutside)
 }
 

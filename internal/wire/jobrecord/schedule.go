@@ -10,7 +10,7 @@ const (
 	day = 24 * time.Hour
 	// clockChange is the step of daylight saving time.
 	clockChange = time.Hour
-	// pauseRetention keeps a weekend until the next one. A long pause stays for twice its length.
+	// pauseRetention keeps a weekend until the next one.
 	pauseRetention = 8 * day
 	maxPauses      = 12
 	// maxPeriod keeps the sums of times from an overflow.
@@ -43,7 +43,10 @@ func withPause(pauses []Span, next Span, period time.Duration) []Span {
 	isLong := next.length() > period+period/2
 	pauses = pauses[max(len(pauses)-maxPauses, 0):] // a later release may keep more
 	pauses = slices.DeleteFunc(slices.Clone(pauses), func(p Span) bool {
-		isOld := next.To.Sub(p.To) > max(pauseRetention, 2*p.length())
+		// A monthly job needs its longest pause through the shorter months. But for a job that
+		// runs in each period again, that was an outage, and must not excuse the next one.
+		age := next.To.Sub(p.To)
+		isOld := age > pauseRetention && (!isLong || age > 2*p.length())
 		isRepeated := isLong && sameTimeOfDay(p.From, next.From) &&
 			next.length() >= p.length()-grace(period)
 		return isOld || isRepeated

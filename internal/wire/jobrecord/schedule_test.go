@@ -58,6 +58,27 @@ func TestAnOutageExcusesNoLaterOneAtAnotherTime(t *testing.T) {
 	require.Equal(t, at(t, "13T12:05:00Z"), r.OverdueAt(), "and none at all after a week")
 }
 
+func TestALongOutageOfADailyJobExcusesNoneAfterAWeek(t *testing.T) {
+	r := runAt(nil, at(t, "01T03:00:00Z"), day, OK)
+	r = runAt(r, r.Started.Add(60*day), day, OK)
+	for range 9 {
+		r = runAt(r, r.Started.Add(day), day, OK)
+	}
+	require.Less(t, r.OverdueAt().Sub(r.Started), 2*day)
+}
+
+func TestANewPeriodForgetsThePauses(t *testing.T) {
+	r := runAt(nil, at(t, "01T03:00:00Z"), 7*day, OK)
+	require.Empty(t, runAt(r, at(t, "08T03:00:00Z"), day, OK).Pauses)
+}
+
+// Go reads such a time, but does not write it. The next run would store an empty record.
+func TestATimeThatCannotBeWrittenIsRefused(t *testing.T) {
+	_, err := Parse("job"+Suffix, []byte(`{"version":1,"started":"2027-01-05T10:00:00+24:00",`+
+		`"result":"ok","holder":"job/1"}`))
+	require.ErrorIs(t, err, ErrUnreadable)
+}
+
 // schedule is a line of a crontab.
 type schedule struct {
 	name   string
