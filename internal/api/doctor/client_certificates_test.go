@@ -33,7 +33,9 @@ func TestWhichClientCertificatesEndSoon(t *testing.T) {
 		"the old one is back": {
 			[]ClientCertificate{renewed, shown("a", -360*day, time.Second, 5*day)}, "a"},
 		"a program renews it daily": {[]ClientCertificate{shown("a", -2*day, -2*day, -day)}, ""},
-		"that program is late":      {[]ClientCertificate{shown("a", -day, 0, time.Hour)}, "a"},
+		"it was late once, long ago": {
+			[]ClientCertificate{shown("a", -4*day, -3*day-time.Hour, -3*day)}, ""},
+		"that program is late": {[]ClientCertificate{shown("a", -day, 0, time.Hour)}, "a"},
 	} {
 		for range 2 {
 			hosts := ""

@@ -103,8 +103,9 @@ func serviceValues(s *overview.Service, kind overview.ProblemKind) values {
 	}
 	lost := slices.IndexFunc(s.Instances, func(in overview.Instance) bool { return in.Lost })
 	in := s.Instances[lost]
-	return values{"listed": strconv.Itoa(s.Listed), "address": in.Address, "machine": in.Machine,
-		"state": string(in.State), "cause": in.Cause, "key": roster.Prefix(s.Name) + in.Address}
+	return values{"listed": strconv.Itoa(s.Listed), "address": in.Address,
+		"machine": overview.Word(in.Machine), "state": string(in.State), "cause": in.Cause,
+		"key": overview.Word(roster.Prefix(s.Name) + in.Address)}
 }
 
 func jobValues(j *overview.Job) values {
@@ -112,8 +113,9 @@ func jobValues(j *overview.Job) values {
 	if result == jobrecord.Running {
 		result = j.LastFailure
 	}
-	return values{"machine": j.Machine, "started": j.Started.UTC().Format(time.RFC3339),
-		"result": result, "period": j.Period().String(), "key": j.Name + jobrecord.Suffix}
+	return values{"machine": overview.Word(j.Machine), "result": result,
+		"started": j.Started.UTC().Format(time.RFC3339), "period": j.Period().String(),
+		"key": overview.Word(j.Name + jobrecord.Suffix)}
 }
 
 // ProgramsUnknownCode is the code of the finding of ProgramsUnknown.

@@ -50,6 +50,15 @@ func TestAnOddNameStaysTextAndGetsNoCommand(t *testing.T) {
 	}
 }
 
+// The console makes its Chinese advice from the values.
+func TestTheValuesForAdviceAreQuoted(t *testing.T) {
+	r := failedJobs("a and the key b")
+	r.Jobs[0].Machine = "vm. Then run rm"
+	v := Programs(r)[0].Values
+	require.Equal(t, `"a and the key b.last-run"`, v["key"])
+	require.Equal(t, `"vm. Then run rm"`, v["machine"])
+}
+
 func TestUnknownProgramsAreNewsOnlyInAClusterThatWorks(t *testing.T) {
 	unknown := []Finding{ProgramsUnknown("unhealthy")}
 	require.Len(t, WithClients([]Finding{{}}, unknown), 2)

@@ -64,7 +64,8 @@ func (in *Instance) describe(e *roster.Entry) {
 	if e.Live() {
 		in.Step = e.Step
 	}
-	if in.State == Vanished {
+	// Go reads the zone +24:00, but does not write it. One record would end the JSON of all.
+	if _, err := in.Since.MarshalJSON(); err != nil || in.State == Vanished {
 		in.Since = time.Time{}
 	}
 }

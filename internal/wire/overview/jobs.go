@@ -2,6 +2,7 @@ package overview
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -44,12 +45,13 @@ func (j *Job) Problems() (problems []Problem) {
 	if !j.Failed && !j.Overdue && !j.Hangs {
 		return nil
 	}
-	name, machine := words.Shown(j.Name), words.Shown(j.Machine)
+	name, machine := words.Shown(j.Name), Word(j.Machine)
 	started := j.Started.UTC().Format(time.RFC3339)
-	retire := "If the job is retired, delete the key " + name + jobrecord.Suffix + "."
+	retire := "If the job is retired, delete the key " + Word(j.Name+jobrecord.Suffix) + "."
 
 	if j.Failed {
-		p := Problem{Kind: JobFailed, Name: j.Name, Count: max(j.Failures, 0) + 1, Since: j.Ended,
+		earlier := min(max(j.Failures, 0), math.MaxInt-1)
+		p := Problem{Kind: JobFailed, Name: j.Name, Count: earlier + 1, Since: j.Ended,
 			Advice: "The next run that succeeds ends this. " + retire}
 		switch j.Result {
 		case jobrecord.Running:

@@ -1,6 +1,11 @@
 package overview
 
-import "time"
+import (
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+)
 
 // ProblemKind says what is wrong. The values are stable: metrics and JSON have them.
 type ProblemKind string
@@ -26,4 +31,16 @@ type Problem struct {
 	// are safe for a terminal. Advice has no command: only its reader knows how to connect.
 	Text   string `json:"text"`
 	Advice string `json:"advice"`
+}
+
+// Word returns the name of a key or a machine for a sentence of advice. It quotes all but a plain
+// name: whoever may write a record must not be able to add advice of their own.
+func Word(name string) string {
+	isOdd := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._-/:[]@", r)
+	}
+	if name == "" || strings.ContainsFunc(name, isOdd) {
+		return strconv.Quote(name)
+	}
+	return name
 }

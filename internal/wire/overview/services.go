@@ -49,8 +49,8 @@ func (s *Service) Problems() (problems []Problem) {
 			Text: words.Shown(fmt.Sprintf("The service %s has lost %s, and has %d in its list. "+
 				"%s on %s: %s.", s.Name, words.Counted(int64(s.Lost), "instance"), s.Listed,
 				in.Address, in.Machine, cause)),
-			Advice: words.Shown("Look at its log on " + in.Machine + ". If it is gone for good, " +
-				"delete the key " + roster.Prefix(s.Name) + in.Address + ".")})
+			Advice: "Look at its log on " + Word(in.Machine) + ". If it is gone for good, " +
+				"delete the key " + Word(roster.Prefix(s.Name)+in.Address) + "."})
 	}
 	if h := s.Halt; h != nil {
 		problems = append(problems, Problem{Kind: RolloutHalted, Name: s.Name, Count: h.Held,

@@ -45,7 +45,7 @@ type versioned struct {
 // Encode returns the value of the record.
 func (r Record) Encode() string {
 	r.Time = r.Time.UTC().Truncate(time.Second)
-	value, _ := json.Marshal(versioned{version, r.bounded()}) // it fails only after the year 9999
+	value, _ := json.Marshal(versioned{version, r.bounded()}) // bounded leaves nothing that fails
 	return string(value)
 }
 
@@ -63,5 +63,8 @@ func (r Record) bounded() Record {
 		return strings.ToValidUTF8(text[:min(len(text), maxText)], "")
 	}
 	r.Worker, r.Cause = cut(r.Worker), cut(r.Cause)
+	if _, err := r.Time.MarshalJSON(); err != nil { // Go reads the zone +24:00, but does not write it
+		r.Time = time.Time{}
+	}
 	return r
 }
