@@ -46,6 +46,7 @@ func TestAUserSeesAProgramOnlyWithAllItsKeys(t *testing.T) {
 		{"", []string{"a/"}, "[a/job a/job!]"},
 		{"", []string{"a/web/", ".cairn/instances/a/"}, "[a/web]"},
 		{"", []string{".cairn/", "a/job/", "b/mails/", "b/mails.taken/"}, "[]"},
+		{"", []string{"b/mails/", "b/mails.failed/"}, "[]"},
 		{"", []string{"b/mails/", "b/mails.taken/", "b/mails.failed/"}, "[b/mails b/mails!]"},
 	} {
 		got := Visible(all, c.prefix, func(r wire.Range) bool {
