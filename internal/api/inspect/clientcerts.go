@@ -46,7 +46,7 @@ func (s *shownCertificate) stale(now time.Time) bool {
 // Note takes the verified certificate of a new connection from a host and port. The caller calls
 // closed when the connection ends.
 func (c *ClientCertificates) Note(cert *x509.Certificate, from string) (closed func()) {
-	name := []rune(cmp.Or(cert.Subject.CommonName, cert.Subject.String()))
+	name := []rune(certificateName(cert))
 	client := certifiedClient{string(first(name, maxSubject)), address.Host(from)}
 	now := time.Now()
 
@@ -69,6 +69,16 @@ func (c *ClientCertificates) Note(cert *x509.Certificate, from string) (closed f
 		shown.open--
 		shown.closed = time.Now()
 	}
+}
+
+// certificateName also names one without a subject, as cert-manager and SPIFFE issue them.
+// Otherwise all those of one machine would count as one client, and hide each other.
+func certificateName(cert *x509.Certificate) string {
+	names := append([]string{cert.Subject.CommonName, cert.Subject.String()}, cert.DNSNames...)
+	for _, uri := range cert.URIs {
+		names = append(names, uri.String())
+	}
+	return cmp.Or(append(names, cert.EmailAddresses...)...)
 }
 
 // evict forgets a client that has gone, or else the one whose certificate lasts longest.

@@ -3,6 +3,7 @@ package inspect
 import (
 	"crypto/x509"
 	"fmt"
+	"net/url"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,4 +42,12 @@ func TestManyClientsDoNotHideACertificateThatEnds(t *testing.T) {
 	}
 	require.Len(t, c.list(), maxCertificates)
 	require.Contains(t, c.clients, certifiedClient{"urgent", "10.0.0.1"})
+}
+
+func TestCertificatesWithoutASubjectDoNotHideEachOther(t *testing.T) {
+	var c ClientCertificates
+	c.Note(&x509.Certificate{DNSNames: []string{"shop.example.com"}}, "10.0.0.1:1")
+	c.Note(&x509.Certificate{URIs: []*url.URL{{Scheme: "spiffe", Host: "cart"}}}, "10.0.0.1:2")
+	require.Contains(t, c.clients, certifiedClient{"shop.example.com", "10.0.0.1"})
+	require.Contains(t, c.clients, certifiedClient{"spiffe://cart", "10.0.0.1"})
 }
