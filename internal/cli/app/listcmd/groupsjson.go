@@ -11,9 +11,8 @@ import (
 )
 
 // groupsAsJSON returns the JSON of protobuf, but with names and keys as text instead of base64.
-func groupsAsJSON(
-	page *inspectpb.GroupsPage, machines map[*inspectpb.Participant]string,
-) (map[string]any, error) {
+// added has further fields of the participants.
+func groupsAsJSON(page *inspectpb.GroupsPage, added map[string]names) (map[string]any, error) {
 	encoded, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(page)
 	if err != nil {
 		return nil, err
@@ -28,8 +27,10 @@ func groupsAsJSON(
 		for j, p := range g.Participants {
 			participant := elementOf(group, "participants", j)
 			participant["key"] = asText(p.Key)
-			if machine, isKnown := machines[p]; isKnown {
-				participant["machine"] = machine
+			for field, of := range added {
+				if name, isKnown := of[p]; isKnown {
+					participant[field] = name
+				}
 			}
 		}
 	}

@@ -17,9 +17,13 @@ func findLastRuns(
 	ctx context.Context, a *frame.Session, c *client.Client, prefix string,
 ) []overview.Job {
 	runs, more, err := lastrun.Find(ctx, c, prefix, time.Now())
-	if err != nil {
+	switch {
+	case isDenied(err): // etcd cannot search among the keys that a user may read
+		a.Note("The last runs of 'lock --once-per' are unknown: %v. Name a prefix that you may read.",
+			err)
+	case err != nil:
 		a.Note("The last runs of 'lock --once-per' are unknown: %v", err)
-	} else if more {
+	case more:
 		a.Note("There may be more last runs. Name a longer prefix.")
 	}
 	return runs

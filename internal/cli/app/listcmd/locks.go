@@ -46,13 +46,10 @@ func listLocks(ctx context.Context, a *frame.Session, c *client.Client, prefix s
 	}
 	defer noteAmbiguous(a, page, "a service")
 
-	machines := machinesOf(ctx, page, runs, net.DefaultResolver.LookupAddr)
-	table := groupTable{"locks", "NAME", slices.Concat(lockColumns, leaseColumns)}
-	if len(machines) > 0 {
-		table.columns = append(table.columns,
-			column{"MACHINE", func(p *inspectpb.Participant) string { return machines[p] }})
-	}
-	encoded, err := groupsAsJSON(page, machines)
+	machines := machinesOf(page, runs)
+	hosts := renewingHosts(ctx, page, net.DefaultResolver.LookupAddr)
+	table := lockTable(machines, hosts)
+	encoded, err := groupsAsJSON(page, map[string]names{"machine": machines, "owner_host": hosts})
 	if err != nil {
 		return err
 	}
@@ -60,24 +57,53 @@ func listLocks(ctx context.Context, a *frame.Session, c *client.Client, prefix s
 	return printWithRuns(a, holders, len(page.Groups) > 0 || page.More, runs)
 }
 
-// machinesOf returns the host names of the holders and leaders, where they can be known. The key of
-// a lock has none: the record of a job has it, or the address that renews the lease leads to it.
-func machinesOf(
-	ctx context.Context, page *inspectpb.GroupsPage, runs []overview.Job,
-	lookUp func(ctx context.Context, address string) ([]string, error),
-) map[*inspectpb.Participant]string {
+// names has a name for some participants.
+type names map[*inspectpb.Participant]string
+
+// lockTable shows a host beside its address, and not as the machine of the holder: it may be that
+// of a proxy, or of a router that translates addresses.
+func lockTable(machines, hosts names) groupTable {
+	columns := slices.Concat(lockColumns, leaseColumns)
+	columns[len(columns)-1].cell = func(p *inspectpb.Participant) string {
+		if hosts[p] == "" {
+			return p.Owner
+		}
+		return p.Owner + " (" + hosts[p] + ")"
+	}
+	if len(machines) > 0 {
+		columns = append(columns,
+			column{"MACHINE", func(p *inspectpb.Participant) string { return machines[p] }})
+	}
+	return groupTable{"locks", "NAME", columns}
+}
+
+// machinesOf returns the machines of the holders that run a job. The key of a lock has none.
+func machinesOf(page *inspectpb.GroupsPage, runs []overview.Job) names {
 	ofHolder := map[string]string{}
 	for i := range runs {
 		ofHolder[runs[i].Holder] = runs[i].Machine
 	}
-	machines := map[*inspectpb.Participant]string{}
+	machines := names{}
+	for _, g := range page.Groups {
+		for _, p := range g.Participants {
+			if machine := ofHolder[string(p.Key)]; machine != "" {
+				machines[p] = machine
+			}
+		}
+	}
+	return machines
+}
+
+// renewingHosts looks up the addresses that renew the leases of the holders and leaders.
+func renewingHosts(
+	ctx context.Context, page *inspectpb.GroupsPage,
+	lookUp func(ctx context.Context, address string) ([]string, error),
+) names {
+	hosts := names{}
 	unnamed := map[netip.Addr][]*inspectpb.Participant{}
 	for _, g := range page.Groups {
 		for _, p := range g.Participants {
-			address, ok := renewerOf(p)
-			switch machine := ofHolder[string(p.Key)]; {
-			case machine != "":
-				machines[p] = machine
+			switch address, ok := renewerOf(p); {
 			case !ok, p.State == inspectpb.Participant_WAITING:
 			case len(unnamed) < maxLookups || unnamed[address] != nil:
 				unnamed[address] = append(unnamed[address], p)
@@ -91,19 +117,19 @@ func machinesOf(
 	var mu sync.Mutex
 	for address, holders := range unnamed {
 		lookups.Go(func() {
-			names, _ := lookUp(ctx, address.String()) // many addresses have no name
-			if len(names) == 0 {
+			found, _ := lookUp(ctx, address.String()) // many addresses have no name
+			if len(found) == 0 {
 				return
 			}
 			mu.Lock()
 			defer mu.Unlock()
 			for _, p := range holders {
-				machines[p] = strings.TrimSuffix(names[0], ".")
+				hosts[p] = strings.TrimSuffix(found[0], ".")
 			}
 		})
 	}
 	lookups.Wait()
-	return machines
+	return hosts
 }
 
 // renewerOf reads "ADDRESS:PORT" or "USER, ADDRESS:PORT". A loopback address is that of some

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -41,8 +43,28 @@ func TestALeaderHasItsHostNameIfItCanBeKnown(t *testing.T) {
 		return []string{"web-2.example.com."}, nil
 	}
 	page := &inspectpb.GroupsPage{Groups: []*inspectpb.Group{{Participants: all}}}
-	machines := machinesOf(t.Context(), page, runs, lookUp)
-	require.Len(t, machines, 2)
-	require.Equal(t, "web-1", machines[all[0]])
-	require.Equal(t, "web-2.example.com", machines[all[1]])
+	machines, hosts := machinesOf(page, runs), renewingHosts(t.Context(), page, lookUp)
+	require.Equal(t, names{all[0]: "web-1"}, machines)
+	require.Equal(t, names{all[1]: "web-2.example.com"}, hosts)
+
+	var out frame.Text
+	lockTable(machines, hosts).print(&out, page)
+	require.Contains(t, out.String(), "ann, 192.0.2.1:4000 (web-2.example.com)  -\n",
+		"the address may be that of a proxy, so its name is not the machine")
+}
+
+func TestASilentNameServerDoesNotHoldUpTheList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		page := &inspectpb.GroupsPage{Groups: []*inspectpb.Group{{
+			Participants: []*inspectpb.Participant{
+				{State: inspectpb.Participant_LEADER, Owner: "192.0.2.1:4000"},
+				{State: inspectpb.Participant_LEADER, Owner: "192.0.2.2:4000"}}}}}
+		silent := func(ctx context.Context, _ string) ([]string, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		began := time.Now()
+		require.Empty(t, renewingHosts(t.Context(), page, silent))
+		require.Equal(t, lookupTimeout, time.Since(began))
+	})
 }
