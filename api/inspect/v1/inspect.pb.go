@@ -3352,10 +3352,11 @@ type AuditRequest struct {
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // calls on this range; all if empty
 	RangeEnd      []byte                 `protobuf:"bytes,2,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
 	User          string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
-	Class         string                 `protobuf:"bytes,4,opt,name=class,proto3" json:"class,omitempty"`  // as in the audit log: read, write, admin ...
-	From          int64                  `protobuf:"varint,5,opt,name=from,proto3" json:"from,omitempty"`   // Unix time
-	To            int64                  `protobuf:"varint,6,opt,name=to,proto3" json:"to,omitempty"`       // Unix time; now if 0
-	Limit         int32                  `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"` // 100 if 0, at most 500
+	Class         string                 `protobuf:"bytes,4,opt,name=class,proto3" json:"class,omitempty"`                        // as in the audit log: read, write, admin ...
+	From          int64                  `protobuf:"varint,5,opt,name=from,proto3" json:"from,omitempty"`                         // Unix time
+	To            int64                  `protobuf:"varint,6,opt,name=to,proto3" json:"to,omitempty"`                             // Unix time; now if 0
+	Limit         int32                  `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`                       // 100 if 0, at most 500
+	ToMicros      int32                  `protobuf:"varint,8,opt,name=to_micros,json=toMicros,proto3" json:"to_micros,omitempty"` // microseconds that are added to the time in to
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3435,6 +3436,13 @@ func (x *AuditRequest) GetTo() int64 {
 func (x *AuditRequest) GetLimit() int32 {
 	if x != nil {
 		return x.Limit
+	}
+	return 0
+}
+
+func (x *AuditRequest) GetToMicros() int32 {
+	if x != nil {
+		return x.ToMicros
 	}
 	return 0
 }
@@ -3810,7 +3818,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\trange_end\x18\x03 \x01(\fR\brangeEnd\x12\x1e\n" +
 	"\n" +
 	"permission\x18\x04 \x01(\tR\n" +
-	"permission\"\xa1\x01\n" +
+	"permission\"\xbe\x01\n" +
 	"\fAuditRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x12\n" +
@@ -3818,7 +3826,8 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x05class\x18\x04 \x01(\tR\x05class\x12\x12\n" +
 	"\x04from\x18\x05 \x01(\x03R\x04from\x12\x0e\n" +
 	"\x02to\x18\x06 \x01(\x03R\x02to\x12\x14\n" +
-	"\x05limit\x18\a \x01(\x05R\x05limit\"i\n" +
+	"\x05limit\x18\a \x01(\x05R\x05limit\x12\x1b\n" +
+	"\tto_micros\x18\b \x01(\x05R\btoMicros\"i\n" +
 	"\tAuditPage\x12\x14\n" +
 	"\x05lines\x18\x01 \x03(\tR\x05lines\x12\x18\n" +
 	"\awithout\x18\x02 \x03(\tR\awithout\x12\x18\n" +

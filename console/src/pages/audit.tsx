@@ -48,19 +48,27 @@ interface Operation {
 
 const mostLines = 500; // of one answer
 
-/** secondBefore returns where the next older lines begin. A request names whole seconds, so some lines come again. */
-function secondBefore(lines: string[], until: number): number {
-  const oldest: Line = JSON.parse(lines[lines.length - 1]);
-  return Math.min(Math.floor(Date.parse(oldest.ts) / 1000) + 1, until > 0 ? until - 1 : Infinity);
+/** oldestTime returns SECONDS.MICROSECONDS of the last line. The next page begins with it, so no line is skipped. */
+function oldestTime(lines: string[]): string {
+  const { ts }: Line = JSON.parse(lines[lines.length - 1]);
+  return `${Math.floor(Date.parse(ts) / 1000)}${/\.\d{6}/.exec(ts)}`;
 }
 
 export function Audit() {
   const { p = "", user = "", class: kind = "", from = "", to = "" } = route.value.params;
   const [limit, setLimit] = useState(100);
   const since = Math.floor(Date.parse(from) / 1000) || 0;
-  const until = Number(to) || 0;
-  const body = { ...(p && range(p)), user: asName(user), class: kind, from: String(since), to: String(until), limit };
-  const found = useLoad((signal) => inspect<AuditPage>("audit", body, signal), [p, user, kind, since, until, limit]);
+  const [until, to_micros = 0] = to.split(".").map((part) => Number(part) || 0);
+  const body = {
+    ...(p && range(p)),
+    user: asName(user),
+    class: kind,
+    from: String(since),
+    to: String(until),
+    to_micros,
+    limit,
+  };
+  const found = useLoad((signal) => inspect<AuditPage>("audit", body, signal), [p, user, kind, since, to, limit]);
   return (
     <>
       <header class="bar">
@@ -134,9 +142,7 @@ export function Audit() {
             {more && lines.length > 0 && (
               <button
                 type="button"
-                onClick={() =>
-                  limit < mostLines ? setLimit(mostLines) : change({ to: String(secondBefore(lines, until)) })
-                }
+                onClick={() => (limit < mostLines ? setLimit(mostLines) : change({ to: oldestTime(lines) }))}
               >
                 {t.older}
               </button>

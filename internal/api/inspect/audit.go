@@ -74,7 +74,7 @@ func (s *Server) Audit(
 		ask.From = time.Unix(q.From, 0)
 	}
 	if q.To > 0 {
-		ask.To = time.Unix(q.To, 0)
+		ask.To = time.Unix(q.To, 0).Add(time.Duration(q.ToMicros) * time.Microsecond)
 	}
 	page := &inspectpb.AuditPage{}
 	for _, a := range auditQuestion.askAll(ctx, s, ask) {

@@ -199,3 +199,21 @@ test("Ctrl S saves a v2 key, and a hidden one is shown", async (t) => {
   await isClosed(page);
   assert.equal((await v2("GET", "_hidden")).node.value, "two");
 });
+
+test("the page Audit skips no line of a busy second", async () => {
+  const puts = 1200;
+  await Promise.all(Array.from({ length: 40 }, async (_, i) => {
+    for (let j = 0; j < puts / 40; j++) await put(`busy/${i}-${j}`, "");
+  }));
+  const page = await open("audit?p=busy/");
+  const older = page.getByRole("button", { name: "Show older ones" });
+  const seen = new Set();
+  for (let shown = []; ; await older.click()) {
+    const before = String(shown);
+    await until(async () => (shown = await page.locator("td a.key").allTextContents()).length > 0 && String(shown) !== before, "other lines");
+    for (const key of shown) seen.add(key);
+    if ((await older.count()) === 0) break;
+    assert.doesNotMatch(page.url(), /to=\d+$/, "a whole second may have more lines than a page");
+  }
+  assert.equal(seen.size, puts);
+});
