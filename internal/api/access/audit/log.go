@@ -6,6 +6,7 @@
 package audit
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -57,6 +58,7 @@ type Log struct {
 	mu      sync.Mutex
 	waiting []byte
 	space   chan struct{} // closed when the queue has space again; nil if no call waits
+	newest  []byte        // the begin of the last queued line, with its time
 	closed  bool
 	wake    chan struct{}
 	ended   chan struct{}
@@ -193,6 +195,7 @@ func (l *Log) add(b []byte) {
 	}
 	closed := l.closed
 	if !closed {
+		l.keepOrder(b)
 		l.waiting = append(l.waiting, b...)
 	}
 	l.mu.Unlock()
@@ -204,6 +207,17 @@ func (l *Log) add(b []byte) {
 	case l.wake <- struct{}{}:
 	default:
 	}
+}
+
+// keepOrder gives a line the present time if a later one has overtaken it on its way to the queue.
+// A reader that pages by time would skip lines otherwise. The caller holds mu.
+func (l *Log) keepOrder(line []byte) {
+	const field = len(`{"ts":"`)
+	begin := line[:field+len("2006-01-02T15:04:05.000000Z")]
+	if bytes.Compare(begin, l.newest) < 0 {
+		copy(begin[field:], time.Now().UTC().Format(timeForm))
+	}
+	l.newest = append(l.newest[:0], begin...)
 }
 
 // Close writes the queue and closes the file. It gives up if the disk does not respond. Later

@@ -60,3 +60,16 @@ func TestRead(t *testing.T) {
 		require.Empty(t, lines, name)
 	}
 }
+
+func TestALineThatWasOvertakenStaysInOrder(t *testing.T) {
+	l, err := Open(config(filepath.Join(t.TempDir(), "a.log")))
+	require.NoError(t, err)
+	slow := encode(record("put", "slow", "").line(time.Now().Add(-time.Second)))
+	l.Write(record("put", "fast", ""))
+	l.add(slow)
+	require.NoError(t, l.Close())
+	lines, _, err := l.Read(t.Context(), &Query{Limit: 2})
+	require.NoError(t, err)
+	require.Contains(t, lines[0], "slow")
+	require.GreaterOrEqual(t, decoded(t, lines[0])[0]["ts"], decoded(t, lines[1])[0]["ts"])
+}
