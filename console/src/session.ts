@@ -27,6 +27,10 @@ const tellTabs = (message: Message) => channel.postMessage(message);
 const countName = "cairn-sign-outs";
 const signOuts = (storage: Storage) => storage.getItem(countName) ?? "0";
 
+// Two tabs may have signed in apart. The mark tells a tab whether the sign-out has ended its token, too.
+const markName = "cairn-ended-token";
+const mark = () => token.peek().replace(/.*\./, "").slice(-8);
+
 let leaving = false;
 
 // The next page tells why the last one has gone. It gets only the names of texts, so it learns nothing of the user.
@@ -58,11 +62,13 @@ function endSession(why: Notice | undefined, last?: Promise<Notice | undefined>)
   setToken("");
 }
 
+const endOwnToken = () => endToken().then((confirmed) => (confirmed ? undefined : "unconfirmed"));
+
 /** signOut ends the session in all tabs, and its token on all members. */
 function signOut(why?: Notice): void {
-  const ended = endToken().then((confirmed) => (confirmed ? undefined : "unconfirmed"));
+  localStorage.setItem(markName, mark());
   localStorage.setItem(countName, String(Number(signOuts(localStorage)) + 1));
-  endSession(why, ended);
+  endSession(why, endOwnToken());
 }
 
 export async function askToSignOut(): Promise<void> {
@@ -70,7 +76,8 @@ export async function askToSignOut(): Promise<void> {
 }
 
 function followSignOut(): void {
-  if (token.peek() && signOuts(sessionStorage) !== signOuts(localStorage)) endSession("otherTab");
+  if (!token.peek() || signOuts(sessionStorage) === signOuts(localStorage)) return;
+  endSession("otherTab", mark() === localStorage.getItem(markName) ? undefined : endOwnToken());
 }
 
 /** checkToken counts as a use of the token. If the member refuses it, the session ends. */

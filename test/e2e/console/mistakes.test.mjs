@@ -138,6 +138,14 @@ test("no role is preselected, and the list of users follows changes", async (t) 
   await sees(page, "the user root and its role root must stay");
 });
 
+test("a new permission only reads, unless the user chooses more", async (t) => {
+  await auth("role/add", { name: "careful" });
+  t.after(() => auth("role/delete", { role: "careful" }));
+  const page = await atWork("access/roles");
+  await choose(page, "Actions for careful", "Allow keys");
+  assert.equal(await page.locator("dialog select").inputValue(), "READ");
+});
+
 test("the page Roles says how many it leaves out", async () => {
   const page = await open("access");
   const roles = Array.from({ length: 503 }, (_, i) => `r${i}`);

@@ -141,6 +141,21 @@ test("a sign-out ends the token on all members", async () => {
   await page.getByText("The member has not confirmed the sign-out.").waitFor();
 });
 
+test("a sign-out ends the token of a tab that has signed in apart", async () => {
+  const page = await open("keys", { signedIn: false });
+  const other = await page.context().newPage();
+  await other.goto(page.url());
+  await signInButton(other).waitFor();
+  const tokenOf = (tab) => tab.evaluate(() => sessionStorage.getItem("cairn-token"));
+  for (const tab of [page, other]) await signIn(tab, "next");
+  const headers = { Authorization: await tokenOf(other) };
+  assert.notEqual(headers.Authorization, await tokenOf(page));
+  await signOut(page, "next", false);
+  await isSignedOut(other);
+  const answer = await send(`${members[0]}/v3/kv/range`, { key: base64("public/color") }, { headers });
+  assert.equal(answer.resume().statusCode, 401);
+});
+
 test("a user who may read the key is not offered the draft", async () => {
   const { page, name } = await atWork("hidden");
   await signOut(page, name);
