@@ -63,7 +63,8 @@ func (r Record) bounded() Record {
 		return strings.ToValidUTF8(text[:min(len(text), maxText)], "")
 	}
 	r.Worker, r.Cause = cut(r.Worker), cut(r.Cause)
-	if _, err := r.Time.MarshalJSON(); err != nil { // Go reads the zone +24:00, but does not write it
+	// Go reads the zone +24:00, but does not write it.
+	if _, err := r.Time.MarshalJSON(); err != nil {
 		r.Time = time.Time{}
 	}
 	return r

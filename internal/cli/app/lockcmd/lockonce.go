@@ -207,7 +207,7 @@ func (j *periodicJob) explainSkip(now time.Time) error {
 		run += fmt.Sprintf(", which is %v ahead of this machine's clock", ahead)
 	case jobrecord.MovedByClockChange(j.last.Record, now, j.period),
 		jobrecord.AnHourShort(j.last.Record, now, j.period):
-		// It is no error: a scheduler that calls each minute makes the same call, and loses nothing.
+		// No error: a scheduler that calls each minute makes the same call, and loses nothing.
 		run += ". If your scheduler calls only once per period, daylight saving time has moved " +
 			"this call, and a run is lost: give such a job half of its period"
 	}
