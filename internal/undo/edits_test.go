@@ -207,3 +207,11 @@ func BenchmarkEdits(b *testing.B) {
 		})
 	}
 }
+
+// The edits of Kubernetes are such runs, which have counted their keys already.
+func TestAnEditFromARunCountsEachKeyOnce(t *testing.T) {
+	f := play("-a/x -a/y*2")
+	e := f.editOf(f.wantedGroups(Deletion)[0])
+	require.EqualValues(t, 3, e.Keys)
+	require.True(t, e.OnlyDeletes())
+}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
@@ -135,5 +136,21 @@ func TestOnlyTheWriteOfAConfirmationCounts(t *testing.T) {
 		checked, err := guard.Check(restored, at, nil)
 		require.NoError(t, err)
 		require.Equal(t, inBackup, checked.LacksKeys())
+	}
+}
+
+func TestALaterCompactionTurnsNoLossIntoADeletion(t *testing.T) {
+	app := Source{Prefixes: []string{"app/"}}
+	a := &mvccpb.KeyValue{Key: []byte("app/a"), CreateRevision: 2}
+	b := &mvccpb.KeyValue{Key: []byte("app/b"), CreateRevision: 3}
+	whole := app.Settings(3, [][]*mvccpb.KeyValue{{a, b}})
+	guard := rollout.NewGuard(rollout.Fallbacks{Known: []*rollout.Settings{whole}}, 1)
+
+	for _, answer := range []error{nil, rpctypes.ErrCompacted} {
+		checked, err := guard.Check(app.Settings(9, [][]*mvccpb.KeyValue{{a}}),
+			follow.Position{Cluster: 1, Revision: 9},
+			func(follow.Range, int64) (map[string]int64, error) { return nil, answer })
+		require.NoError(t, err)
+		require.True(t, checked.LacksKeys(), answer)
 	}
 }
