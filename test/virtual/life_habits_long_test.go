@@ -42,6 +42,7 @@ var habits = []habit{
 	{"keys that end in each way", 20 * time.Second, endKeysInTurn},
 	{"queues that a member views", time.Minute, viewQueues},
 	{"users", 5 * time.Minute, addAndDeleteUser},
+	{"visits of the console", 5 * time.Minute, visitConsole},
 	{"monitoring", 5 * time.Minute, monitor},
 	{"backups", 10 * time.Minute, saveBackup},
 }
@@ -251,6 +252,15 @@ func viewQueues(ctx context.Context, l *life, n int) error {
 	_, err := l.etcd.Txn(ctx).Then(clientv3.OpDelete("named/", clientv3.WithRange(key)),
 		clientv3.OpPut(key, "task")).Commit()
 	return errors.Join(err, setTaskAside(ctx, l.cairn, n), checkView(ctx, l.cairn))
+}
+
+// visitConsole signs in and out.
+func visitConsole(ctx context.Context, l *life, n int) error {
+	if !l.Passwords {
+		return nil
+	}
+	_, err := signInAndOut(ctx, l.cairn, l.HTTP(), l.urls[n%2])
+	return err
 }
 
 // monitor does what probes and the web console do.

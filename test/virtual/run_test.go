@@ -52,6 +52,7 @@ func carryOut(t *testing.T, p plan) record {
 	checkLastingKey := r.keepReadingLastingKey()
 	checkEndings := r.keepEndingKeys()
 	checkPrograms := r.keepViewingPrograms()
+	checkSignOuts := r.keepSigningOut()
 	time.Sleep(3 * time.Second)
 	for _, f := range p.faults {
 		r.suffer(f)
@@ -64,6 +65,7 @@ func carryOut(t *testing.T, p plan) record {
 	r.checkData()
 	checkEndings()
 	checkPrograms()
+	checkSignOuts()
 	r.checkTimes()
 	r.misreadLastPut()
 	r.moveFollower()

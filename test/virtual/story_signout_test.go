@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
 
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/test/virtual"
@@ -34,6 +36,8 @@ func tellSignOut(t *testing.T, jwt bool, scenario func(s oldStreams, ended, othe
 	tell(t, f, func(t *testing.T, story *story) {
 		s := oldStreams{story, story.URLs()}
 		s.ok(s.k.UserAdd(s.ctx, "app", "app"))
+		s.ok(s.k.UserGrantRole(s.ctx, "app", "root"))
+		time.Sleep(time.Second) // all members know the user
 		ended, other := s.logInOnce(), s.logInOnce()
 		time.Sleep(time.Second) // all members know the logins
 		scenario(s, ended, other)
@@ -77,4 +81,69 @@ func TestTheSignOutOfAJWTOutlivesARollingRestart(t *testing.T) {
 			time.Sleep(3 * time.Second)
 		}
 	})
+}
+
+// openStreams opens each kind of call that outlives the expiry of its token. The functions use
+// these calls, or wait for their ends.
+func (p plainLogin) openStreams() map[string]func() error {
+	t := p.s.t
+	watch := p.watchStream()
+	require.Empty(t, askForWatch(watch, "idle"))
+
+	events, err := inspectpb.NewInspectClient(p.conn).Events(p.ctx,
+		&inspectpb.EventsRequest{Ranges: []*inspectpb.Interval{{Key: []byte("idle")}}})
+	require.NoError(t, err)
+	_, err = events.Recv()
+	require.NoError(t, err)
+
+	leases := pb.NewLeaseClient(p.conn)
+	lease, err := leases.LeaseGrant(p.ctx, &pb.LeaseGrantRequest{TTL: 600})
+	require.NoError(t, err)
+	renewOn := func(stream pb.Lease_LeaseKeepAliveClient) error {
+		_ = stream.Send(&pb.LeaseKeepAliveRequest{ID: lease.ID}) // Recv has the error
+		_, err := stream.Recv()
+		return err
+	}
+	renewals, err := leases.LeaseKeepAlive(p.ctx)
+	require.NoError(t, err)
+	require.NoError(t, renewOn(renewals))
+
+	return map[string]func() error{
+		"watch": func() error {
+			_, err := watch.Recv()
+			return err
+		},
+		"events": func() error {
+			_, err := events.Recv()
+			return err
+		},
+		"old renewals": func() error { return renewOn(renewals) },
+		"new renewals": func() error {
+			stream, err := leases.LeaseKeepAlive(p.ctx)
+			require.NoError(t, err)
+			return renewOn(stream)
+		},
+	}
+}
+
+func TestASignOutEndsTheStreamsOfItsToken(t *testing.T) {
+	for name, jwt := range map[string]bool{"simple": false, "jwt": true} {
+		t.Run(name, func(t *testing.T) {
+			tellSignOut(t, jwt, func(s oldStreams, ended, other plainLogin) {
+				ending, lasting := ended.openStreams(), other.openStreams()
+				waited, url := make(chan int, 1), s.endpoints[0]+"/kv/idle?wait"
+				go func() { waited <- ended.status(http.MethodGet, url) }()
+				time.Sleep(time.Second)
+				ended.signOutAt(s.Members[1])
+				time.Sleep(time.Second)
+				require.Len(s.t, waited, 1)
+				require.Equal(s.t, http.StatusUnauthorized, <-waited)
+				s.ok(s.k.Put(s.ctx, "idle", "secret"))
+				for kind, use := range ending {
+					require.Regexp(s.t, "invalid auth token|lost the permission", use(), kind)
+					require.NoError(s.t, lasting[kind](), kind)
+				}
+			})
+		})
+	}
 }

@@ -33,6 +33,8 @@ type Users struct {
 	// Refusals gets the failed logins of all APIs. It may be nil.
 	Refusals *Refusals
 
+	signOuts *token.SignOuts // nil without tokens
+
 	rates rates
 	view  func() *auth.View
 	read  func(context.Context) error
@@ -43,7 +45,7 @@ type Users struct {
 func New(view func() *auth.View, read func(context.Context) error, tokens token.Provider,
 	passwords *password.Checker) *Users {
 	return &Users{Passwords: passwords, Tokens: tokens, Renewers: token.RenewersOf(tokens),
-		view: view, read: read}
+		signOuts: token.SignOutsOf(tokens), view: view, read: read}
 }
 
 // View is the present table of users.

@@ -77,7 +77,7 @@ func (h *HTTP) caller(r *http.Request, s *V2Users, v3 *auth.View, v2First bool) 
 	name, secret, basic := r.BasicAuth()
 	if !basic {
 		if v3.Enabled {
-			token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+			token := bearerOf(r)
 			c.v3, err = h.Users.FromToken(r.Context(), token)
 			h.Users.Refusals.Token(token, r.RemoteAddr, err)
 		} else {

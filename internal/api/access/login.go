@@ -62,7 +62,7 @@ func (g *GRPC) identifyCall(ctx context.Context, call *Call, v *auth.View) (auth
 		if id, err := g.Users.Tokens.Identify(ctx, tokenOf(ctx), v.Revision); err == nil {
 			return id, nil
 		}
-		if id, err := kept.identity(v); err == nil {
+		if id, err := kept.identity(v); err == nil && !g.SignedOut(ctx) {
 			return id, nil
 		}
 	}

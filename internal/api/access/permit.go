@@ -18,6 +18,8 @@ type Permit struct {
 	end     func()
 	leave   func()
 	checked atomic.Pointer[auth.View] // the last table of users that has permitted everything
+	// signOuts is the count of sign-outs that are known to have spared the token.
+	signOuts atomic.Uint64
 
 	mu       sync.Mutex
 	login    *login       // nil for a caller without a token
@@ -28,7 +30,8 @@ type Permit struct {
 // NewPermit calls end when the permission is lost. The caller must call Close.
 func (g *GRPC) NewPermit(ctx context.Context, watched func() []wire.Range, end func()) *Permit {
 	p := &Permit{g: g, ctx: ctx, watched: watched, end: end}
-	p.leave = g.rechecks.join(func() any { return g.KeyRules(g.View()) }, func() { _ = p.Check() })
+	version := func() any { return [2]any{g.KeyRules(g.View()), g.countSignOuts()} }
+	p.leave = g.rechecks.join(version, func() { _ = p.Check() })
 	return p
 }
 
@@ -74,7 +77,7 @@ func (p *Permit) Started() {
 // Check returns an error once the permission is lost. Call it before each response: the client then
 // gets nothing that was written after the loss.
 func (p *Permit) Check() error {
-	if p.checked.Load() == p.g.KeyRules(p.g.View()) {
+	if p.checked.Load() == p.g.KeyRules(p.g.View()) && !p.signedOut() {
 		return nil
 	}
 	p.mu.Lock()
@@ -92,7 +95,23 @@ func (p *Permit) Check() error {
 	return nil
 }
 
+// signedOut looks at the token only after a new sign-out.
+func (p *Permit) signedOut() bool {
+	count := p.g.countSignOuts()
+	if count == p.signOuts.Load() {
+		return false
+	}
+	if p.g.SignedOut(p.ctx) {
+		return true
+	}
+	p.signOuts.Store(count)
+	return false
+}
+
 func (p *Permit) judge(now *machine.View) (err error) {
+	if p.g.SignedOut(p.ctx) {
+		return wire.ErrInvalidAuthToken
+	}
 	var needs []auth.Need
 	for _, r := range append(p.watched(), p.starting...) {
 		needs = append(needs, auth.Read(r))

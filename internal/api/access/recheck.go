@@ -13,8 +13,8 @@ import (
 // to send checks first.
 const recheckEvery = 500 * time.Millisecond
 
-// rechecks tells open streams that users or roles have changed. It has a timer only while there are
-// streams. Its zero value is ready.
+// rechecks tells open streams that users or roles have changed, or that a token has ended. It has a
+// timer only while there are streams. Its zero value is ready.
 type rechecks struct {
 	mu      sync.Mutex
 	streams map[*func()]struct{}

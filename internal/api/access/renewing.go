@@ -34,7 +34,7 @@ func (g *GRPC) recall(ctx context.Context, v *auth.View) (id auth.Identity, ok b
 		return auth.Identity{}, false
 	}
 	user, ok := g.Users.Renewers.User(v, token)
-	if !ok {
+	if !ok || g.SignedOut(ctx) {
 		return auth.Identity{}, false
 	}
 	_, err := g.Users.Tokens.Identify(ctx, tokenOf(ctx), v.Revision)

@@ -74,13 +74,14 @@ type Proposer func(context.Context, wire.Kind, proto.Message) (machine.Result, e
 func (h *HTTP) SignOut(propose Proposer) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx := r.Context()
-		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
-		if _, err := h.Users.FromToken(ctx, token); err != nil {
+		token := bearerOf(r)
+		id, err := h.Users.FromToken(ctx, token)
+		if err != nil {
 			refuse(w, http.StatusUnauthorized, "The header Authorization has no valid token")
 			return
 		}
-		entry := machine.SignOut(h.Users.Tokens.SignOutText(token))
-		_, err := propose(ctx, wire.KindAuthenticate, entry)
+		entry := machine.SignOut(h.Users.Tokens.SignOutText(token, id.User))
+		_, err = propose(ctx, wire.KindAuthenticate, entry)
 		if err == nil { // the result comes a moment before the token is gone
 			err = h.Users.AwaitApplied(ctx, h.view().Applied)
 		}
@@ -90,4 +91,21 @@ func (h *HTTP) SignOut(propose Proposer) http.Handler {
 		}
 		w.WriteHeader(http.StatusNoContent)
 	})
+}
+
+func bearerOf(r *http.Request) string {
+	return strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+}
+
+// SignedOut reports whether a sign-out has ended the caller's token. A stream outlives the expiry
+// of its token, but not that.
+func (g *GRPC) SignedOut(ctx context.Context) bool {
+	return g.countSignOuts() > 0 && g.View().Auth.Enabled && g.Users.signOuts.Has(tokenOf(ctx))
+}
+
+func (g *GRPC) countSignOuts() uint64 {
+	if g.Users == nil {
+		return 0
+	}
+	return g.Users.signOuts.Count()
 }

@@ -6,10 +6,15 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -110,4 +115,53 @@ func TestTheV2WaitOfAnAdministratorOutlivesItsTokenButNotItsPassword(t *testing.
 		return table.ChangePassword(b, auth.Root, []byte("new"))
 	})
 	require.False(t, h.StillAllowed(r, q))
+}
+
+// withSimpleToken lets the member use real tokens, and returns a request of root.
+func (u *changingUsers) withSimpleToken() (r *http.Request, text string) {
+	tokens, err := token.New(token.Config{Options: "simple", Local: true, TTL: time.Hour})
+	require.NoError(u.t, err)
+	u.t.Cleanup(tokens.Close)
+	u.g.Users = New(u.g.Users.view, nil, tokens, nil)
+	text = "abcdefghijklmnop.7"
+	tokens.Login(auth.Root, text)
+	r = httptest.NewRequest(http.MethodPost, "/", nil)
+	r.Header.Set("Authorization", "Bearer "+text)
+	return r, text
+}
+
+func TestASignOutIsConfirmedOnlyAfterItsEffect(t *testing.T) {
+	u := newChangingUsers(t)
+	r, _ := u.withSimpleToken()
+	code := func(ofProposal, ofWait error) int {
+		u.g.Users.AwaitApplied = func(context.Context, uint64) error { return ofWait }
+		w := httptest.NewRecorder()
+		u.http().SignOut(func(context.Context, wire.Kind, proto.Message) (machine.Result, error) {
+			return machine.Result{}, ofProposal
+		}).ServeHTTP(w, r)
+		return w.Code
+	}
+	require.Equal(t, http.StatusServiceUnavailable, code(io.EOF, nil))
+	require.Equal(t, http.StatusServiceUnavailable, code(nil, io.EOF))
+	require.Equal(t, http.StatusNoContent, code(nil, nil))
+}
+
+func TestASignOutEndsAV2Wait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := newChangingUsers(t)
+		r, text := u.withSimpleToken()
+		h, q := u.http(), &KeyRequest{Path: "/k", Waits: true}
+		h.users.latest.Store(noV2Users)
+		require.NoError(t, h.AllowKey(r, q))
+		changed, leave := h.UsersChanged()
+		defer leave()
+		awaitRecheck()
+		<-changed // the first look
+		require.True(t, h.StillAllowed(r, q))
+
+		h.Users.Tokens.Logout("", h.Users.Tokens.SignOutText(text, auth.Root))
+		awaitRecheck()
+		require.Len(t, changed, 1)
+		require.False(t, h.StillAllowed(r, q))
+	})
 }

@@ -16,10 +16,11 @@ func (h *HTTP) userTables() userTables { return userTables{h.V2Users(), h.Users.
 
 func (t userTables) enabled() bool { return t.v2.Enabled || t.v3.Enabled }
 
-// UsersChanged signals changes of users and roles, until leave.
+// UsersChanged signals changes of users and roles, and sign-outs, until leave.
 func (h *HTTP) UsersChanged() (_ <-chan struct{}, leave func()) {
 	changed := make(chan struct{}, 1)
-	return changed, h.rechecks.join(func() any { return h.userTables() }, func() {
+	version := func() any { return [2]any{h.userTables(), h.Users.signOuts.Count()} }
+	return changed, h.rechecks.join(version, func() {
 		select {
 		case changed <- struct{}{}:
 		default:
@@ -30,6 +31,9 @@ func (h *HTTP) UsersChanged() (_ <-chan struct{}, leave func()) {
 // StillAllowed reports whether a request that AllowKey has accepted may go on waiting for changes.
 func (h *HTTP) StillAllowed(r *http.Request, q *KeyRequest) bool {
 	now, c := h.userTables(), q.caller
+	if now.v3.Enabled && h.Users.signOuts.Has(bearerOf(r)) {
+		return false
+	}
 	if now == q.checked || !now.enabled() {
 		return true
 	}

@@ -215,6 +215,9 @@ type events struct {
 // check finds out again what the caller may read if users have changed.
 func (e *events) check(ctx context.Context) error {
 	v := e.s.cfg.Access.KeyRules(e.s.member.View())
+	if v.Enabled && e.s.cfg.Access.SignedOut(ctx) {
+		return wire.ErrInvalidAuthToken
+	}
 	if v == e.users {
 		return nil
 	}

@@ -115,6 +115,11 @@ func TestASignOutEndsOneTokenAndChangesNoState(t *testing.T) {
 	require.Equal(t, Sessions{Logout{SignOut: "abcdefghijklmnop.7@1800000000"}}, sessions)
 	require.Same(t, before, s.m.View().Auth)
 
+	entry.Name = "nobody"
+	sessions, err = s.asRoot(wire.KindAuthenticate, entry)
+	require.Error(t, err, "an entry with a user is a login")
+	require.Empty(t, sessions)
+
 	for _, text := range []string{"cairn/sign-out/1/", "cairn/sign-out/2/abcdefghijklmnop.7@1800000000"} {
 		sessions, err = s.asRoot(wire.KindAuthenticate,
 			&pb.InternalAuthenticateRequest{SimpleToken: text})

@@ -6,15 +6,12 @@ import (
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -212,7 +209,7 @@ func OfOtherIssuer(token string) bool {
 func (s *signed) Identify(_ context.Context, token string, _ uint64) (auth.Identity, error) {
 	id, err := s.parse(token)
 	switch {
-	case err == nil && !s.signOuts.has(token, digestOf):
+	case err == nil && !s.signOuts.Has(token):
 		return id, nil
 	case err == nil: // its user has signed out
 	case errors.Is(err, jwt.ErrTokenExpired):
@@ -248,21 +245,13 @@ func (s *signed) parse(token string) (auth.Identity, error) {
 	return auth.Identity{User: user, Revision: uint64(min(revision, maxRevision))}, nil
 }
 
-// digestOf names a token in the log, where nobody may find the token itself. It leaves out the
-// signature, because one token can have several valid ones.
-func digestOf(token string) string {
-	signedPart, _, _ := strings.CutLast(token, ".")
-	sum := sha256.Sum256([]byte(signedPart))
-	return hex.EncodeToString(sum[:16])
-}
-
 // SignOutText implements Provider.
-func (s *signed) SignOutText(token string) string {
+func (s *signed) SignOutText(token, user string) string {
 	expires := int64(math.MaxInt64)
 	if at, err := unverifiedClaims(token).GetExpirationTime(); err == nil && at != nil {
 		expires = at.Unix()
 	}
-	return signOut{digestOf(token), expires}.String()
+	return newSignOut(token, user, expires).String()
 }
 
 // Logout implements Provider. All JWTs of a user end by the revision that they contain.

@@ -39,8 +39,9 @@ type simple struct {
 	signOuts *SignOuts
 
 	mu     sync.Mutex
-	tokens map[string]*list.Element // of held
-	byUse  *list.List               // least recently used token first
+	tokens map[string]*list.Element      // of held
+	byName map[wire.Digest]*list.Element // see nameOf
+	byUse  *list.List                    // least recently used token first
 	users  map[string]map[string]struct{}
 
 	stop chan struct{}
@@ -61,6 +62,7 @@ func newSimple(cfg Config) *simple {
 		most:   mostTokens,
 		peers:  cfg.Peers,
 		tokens: map[string]*list.Element{},
+		byName: map[wire.Digest]*list.Element{},
 		byUse:  list.New(),
 		users:  map[string]map[string]struct{}{},
 		stop:   make(chan struct{}),
@@ -176,6 +178,7 @@ func (s *simple) Login(user, token string) {
 		s.remove(s.byUse.Front())
 	}
 	s.tokens[token] = s.byUse.PushBack(&held{token, user, s.now().Add(s.ttl), p.Early || p.Unknown})
+	s.byName[nameOf(token)] = s.tokens[token]
 	if s.users[user] == nil {
 		s.users[user] = map[string]struct{}{}
 	}
@@ -185,19 +188,16 @@ func (s *simple) Login(user, token string) {
 func (s *simple) remove(e *list.Element) {
 	h := s.byUse.Remove(e).(*held)
 	delete(s.tokens, h.token)
+	delete(s.byName, nameOf(h.token))
 	delete(s.users[h.user], h.token)
 	if len(s.users[h.user]) == 0 {
 		delete(s.users, h.user)
 	}
 }
 
-// SignOutText implements Provider. The log has the exact token already, in the entry of its login.
-func (s *simple) SignOutText(token string) string {
-	prefix, index, _ := split(token)
-	if _, isEarly := s.find(join(prefix, index+1), true); isEarly {
-		token = join(prefix, index+1)
-	}
-	return signOut{token, s.now().Add(s.ttl + signOutKeep).Unix()}.String()
+// SignOutText implements Provider.
+func (s *simple) SignOutText(token, user string) string {
+	return newSignOut(token, user, s.now().Add(s.ttl+signOutKeep).Unix()).String()
 }
 
 // Logout implements Provider.
@@ -205,8 +205,8 @@ func (s *simple) Logout(user, signOut string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if signOut != "" {
-		for _, token := range s.signOuts.apply(signOut, s.now()) {
-			if e, ok := s.tokens[token]; ok {
+		for _, name := range s.signOuts.apply(signOut, s.now()) {
+			if e, ok := s.byName[name]; ok {
 				s.remove(e)
 			}
 		}
@@ -214,6 +214,7 @@ func (s *simple) Logout(user, signOut string) {
 	}
 	if user == "" {
 		clear(s.tokens)
+		clear(s.byName)
 		clear(s.users)
 		s.byUse.Init()
 		return

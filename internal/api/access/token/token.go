@@ -30,8 +30,8 @@ type Provider interface {
 	// The error is a *NotApplied if this member may not have applied the login yet, or
 	// wire.ErrInvalidAuthToken.
 	Identify(ctx context.Context, token string, revision uint64) (auth.Identity, error)
-	// SignOutText returns the text of the log entry that ends a valid token.
-	SignOutText(token string) string
+	// SignOutText returns the text of the log entry that ends a valid token of a user.
+	SignOutText(token, user string) string
 	// Login and Logout are called when a login or a logout has been applied. Logout applies the
 	// text of a sign-out, or else ends all tokens of the user. Without both, it ends all tokens.
 	Login(user, token string)
@@ -109,13 +109,13 @@ func (noTokens) Prefix() (string, error) { return "", nil }
 func (noTokens) Issue(string, uint64, string) (string, error) {
 	return "", wire.ErrInvalidAuthToken
 }
-func (noTokens) ForClient(token string) string { return token }
-func (noTokens) Login(string, string)          {}
-func (noTokens) SignOutText(string) string     { return "" }
-func (noTokens) Logout(string, string)         {}
-func (noTokens) Renewers(string)               {}
-func (noTokens) Skipped()                      {}
-func (noTokens) Close()                        {}
+func (noTokens) ForClient(token string) string  { return token }
+func (noTokens) Login(string, string)           {}
+func (noTokens) SignOutText(_, _ string) string { return "" }
+func (noTokens) Logout(string, string)          {}
+func (noTokens) Renewers(string)                {}
+func (noTokens) Skipped()                       {}
+func (noTokens) Close()                         {}
 
 func (noTokens) Identify(context.Context, string, uint64) (auth.Identity, error) {
 	return auth.Identity{}, wire.ErrInvalidAuthToken
