@@ -60,7 +60,8 @@ func worstLoss(all []line) (worst line, found bool) {
 	if len(losses) == 0 {
 		return line{}, false
 	}
-	return slices.MinFunc(losses, func(a, b line) int { return cmp.Compare(a.Gain(), b.Gain()) }), true
+	byGain := func(a, b line) int { return cmp.Compare(a.Gain(), b.Gain()) }
+	return slices.MinFunc(losses, byGain), true
 }
 
 // chineseLabels has the rows that the READMEs always show, and those that have had a loss.

@@ -90,7 +90,8 @@ func (m Metric) unit() string {
 		return "bytes/s"
 	case Failed, Lost, Elections, Calls:
 		return "calls"
-	case OfGRPCGo, Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored,
+	case OfGRPCGo, Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes,
+		OfRestored,
 		OfTenth, OfLoad, OfFewWorkers:
 		return "ratio"
 	case Memory, Private, PageCache, Growth, Size, ColdBytes, ReadBytes:

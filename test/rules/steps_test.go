@@ -55,7 +55,7 @@ func (c ciCommand) flag(name string) string {
 	return ""
 }
 
-// runs reports whether the command selects a test by its name, its folder and the tag of its source.
+// runs reports whether the command selects a test by its name, its folder and its build tag.
 func (c ciCommand) runs(test, dir, source string) bool {
 	matches := func(flag string) bool { return regexp.MustCompile(c.flag(flag)).MatchString(test) }
 	has := func(word string) bool { return slices.Contains(c, word) }

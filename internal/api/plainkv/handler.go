@@ -66,8 +66,10 @@ type exchange struct {
 	w       http.ResponseWriter
 
 	headBytes int64
-	charged   int64             // to Config.Watchers, from the start of a wait to the end of its response
-	shared    *pb.RangeResponse // was read after the change, for all of its waits. None may change it
+	charged   int64 // to Config.Watchers, from the start of a wait to the end of its response
+
+	// shared was read after the change, for all of its waits. None may change it.
+	shared *pb.RangeResponse
 }
 
 // ServeHTTP implements http.Handler.

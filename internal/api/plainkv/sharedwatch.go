@@ -39,7 +39,7 @@ type sharedWatch struct {
 	err      error
 }
 
-// sharedWatches has the watches that a wait can join. Each has a wait, so Config.Watchers bounds them.
+// sharedWatches has the watches that a wait can join. Config.Watchers bounds their waits.
 type sharedWatches struct {
 	mu   sync.Mutex
 	byID map[watchID]*sharedWatch
@@ -68,7 +68,8 @@ func (all *sharedWatches) join(x *exchange, q *pb.RangeRequest, after int64) *sh
 func (all *sharedWatches) leave(w *sharedWatch) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if w.waits--; w.waits == 0 {
+	w.waits--
+	if w.waits == 0 {
 		w.cancel()
 		all.remove(w)
 	}
@@ -86,7 +87,7 @@ func (all *sharedWatches) run(w *sharedWatch, from sender) {
 	q := &pb.RangeRequest{Key: []byte(w.id.key), RangeEnd: []byte(w.id.end), Limit: w.id.limit}
 	w.revision, w.err = from.firstChange(q, w.after)
 
-	// No wait joins from here on. So the read begins after each of its requests, and is linearizable.
+	// No wait joins from here on. So the read begins after each request, and is linearizable.
 	all.mu.Lock()
 	all.remove(w)
 	all.mu.Unlock()
