@@ -14,9 +14,13 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 	"github.com/cairn-kv/cairn/internal/wire/taskstate"
 )
+
+// claimGrace is how long a worker that stops still waits for the response to its claim.
+const claimGrace = time.Second
 
 // choice is a task that was free at a search.
 type choice struct {
@@ -41,7 +45,18 @@ func (q Queue) idOf(task *mvccpb.KeyValue) string {
 // A request without a response may have made a claim, or may still make it. For one task, the
 // request is repeated, and the lease of the claim decides. For several, a repetition could take a
 // second task, so the session ends. Therefore a worker that has open tasks names only one.
+//
+// A claim counts as an attempt. So the request outlasts ctx, and its task then goes back.
 func (w *worker) claimFirst(ctx context.Context, free []choice) (*Task, error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	late, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		_ = clock.Sleep(late, claimGrace)
+		cancel()
+	})()
 	if w.open.Load() > 0 {
 		free = free[:1]
 	}
@@ -49,8 +64,13 @@ func (w *worker) claimFirst(ctx context.Context, free []choice) (*Task, error) {
 	for {
 		free = free[:min(len(free), w.rivalry.choices)]
 		holds, take, otherwise := w.claimOf(free, record)
-		resp, err := w.q.Client.Txn(ctx).If(holds...).Then(take...).Else(otherwise).Commit()
+		resp, err := w.q.Client.Txn(late).If(holds...).Then(take...).Else(otherwise).Commit()
 		switch several := len(free) > 1; {
+		case err == nil && ctx.Err() != nil:
+			if task := w.claimed(free, (*pb.TxnResponse)(resp)); task != nil {
+				_ = task.GiveBack(late) // if it fails, the end of the lease frees the task
+			}
+			return nil, ctx.Err()
 		case err == nil:
 			return w.claimed(free, (*pb.TxnResponse)(resp)), nil
 		case several && errors.Is(err, rpctypes.ErrTooManyOps):

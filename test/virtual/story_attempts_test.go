@@ -3,10 +3,12 @@
 package virtual_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/client"
@@ -107,5 +109,24 @@ func TestAttemptsNeedNoFurtherPermission(t *testing.T) {
 		task := take()
 		require.Equal(t, 2, task.Attempts)
 		require.NoError(t, task.Done(s.ctx))
+	})
+}
+
+// A busy worker spends a good part of its time in that request.
+func TestAStopDuringAClaimUsesNoAttempt(t *testing.T) {
+	tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
+		s.mails("task")
+		ctx, stop := context.WithCancel(s.ctx)
+		defer stop()
+		q := s.interceptedMails(func(req *pb.TxnRequest, _ *pb.TxnResponse) error {
+			if len(req.Compare) > 0 {
+				stop()
+			}
+			return nil
+		})
+		for _, err := range q.Tasks(ctx) {
+			require.ErrorIs(t, err, context.Canceled)
+		}
+		require.Equal(t, 1, s.count("mails"), "no claim and no attempt")
 	})
 }

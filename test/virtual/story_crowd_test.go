@@ -3,6 +3,7 @@
 package virtual_test
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -36,7 +37,8 @@ func (s *story) interceptedMails(after func(*pb.TxnRequest, *pb.TxnResponse) err
 		) error {
 			err := invoke(ctx, method, req, reply, cc, opts...)
 			if txn, ok := req.(*pb.TxnRequest); ok && err == nil {
-				return after(txn, reply.(*pb.TxnResponse))
+				// The response comes after that, so the caller may no longer wait for it.
+				return cmp.Or(after(txn, reply.(*pb.TxnResponse)), ctx.Err())
 			}
 			return err
 		})}})
