@@ -198,7 +198,6 @@ func TestAStoppedWorkerLetsItsTaskFinish(t *testing.T) {
 
 	inTime := work("1h")
 	inTime.says("The worker stops after task")
-	time.Sleep(time.Second) // real time: an end right at the signal is in doubt
 	s.touch("finish")
 	require.Zero(t, inTime.exitCode(), inTime.out)
 	require.Regexp(t, `TASK\n\d+ +waiting +0 .* second\n1 task`, s.output("queue", "list", "mails"))

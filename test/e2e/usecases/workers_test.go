@@ -61,19 +61,62 @@ func TestAWorkerKeepsOneSupervisorAndReplacesADeadOne(t *testing.T) {
 		"the background process of each task ends before the next task")
 }
 
-// The fifth task exits with 0 after a signal, and only the sixth one passes that on to the worker.
-// The worker may be too slow for that, and then has every right to finish the fifth task.
+// The fifth task is still in doubt when the signal comes, and the short sixth one no longer is.
+// On a busy machine, the worker may have finished both.
 func TestTasksThatGoBackAtAStopKeepTheirOrder(t *testing.T) {
 	s := sceneWithSettings(t)
 	s.addNumbers(20)
 	worker := s.shell(`WORKER=$$ exec "$0" queue work mails --ttl ` + bystanderSeconds + ` -- sh -c '
-		case $(cat) in 5) sleep 0.2;; 6) kill $WORKER; sleep 0.5;; esac'`)
+		read task; case $task in 5) sleep 0.2;; 7) sleep 0.04; kill $PPID $WORKER;; esac'`)
 	require.Zero(t, worker.exitCode(), worker.out)
 	left := s.tasksLeft()
 	require.Equal(t, numbers(21-len(left), 20), left)
-	require.Contains(t, []string{"5", "7"}, left[0], worker.out)
+	require.Contains(t, left, "7", worker.out)
 	t.Log("the first task that is left is", left[0])
 	require.NotRegexp(t, `waiting +1 `, s.output("queue", "list", "mails"))
+}
+
+// Docker and KillMode=mixed signal only the worker. Each worker here stops within its tenth task.
+func TestAStopOfTheWorkerAloneRepeatsNoTask(t *testing.T) {
+	s := sceneWithSettings(t)
+	s.addNumbers(500)
+	for i := range 3 {
+		worker := s.shell(fmt.Sprintf(`WORKER=$$ exec "$0" queue work mails --ttl %s -- sh -c '
+			read task; echo $task >>done; [ $task != %d ] || kill $WORKER'`,
+			bystanderSeconds, 500-len(s.tasksLeft())+10))
+		require.Zero(t, worker.exitCode(), worker.out)
+		require.Equal(t, numbers(1, 500),
+			append(strings.Fields(s.file("done")), s.tasksLeft()...), "stop %d: %s", i, worker.out)
+	}
+	require.NotRegexp(t, `waiting +1 `, s.output("queue", "list", "mails"))
+}
+
+// "pkill -f send-mail" signals the worker and its program, so it must find the witness, too.
+func TestTheSupervisorOfAWorkerHasTheCommandLineOfItsProgram(t *testing.T) {
+	s := sceneWithSettings(t)
+	s.addNumbers(1)
+	s.bystander("queue", "work", "mails", "--ttl", bystanderSeconds, "--", "sh", "-c",
+		`cat /proc/$PPID/cmdline >line`, "send-mail")
+	s.awaitEmptyQueue("mails")
+	require.Contains(t, s.file("line"), "send-mail")
+}
+
+// The program has exited with 0 before the signal reaches the supervisor. The worker is suspended
+// meanwhile, so that it is surely in time for its own signal.
+func TestASignalToTheSupervisorAfterTheEndPutsATaskInDoubt(t *testing.T) {
+	s := sceneWithSettings(t)
+	s.addNumbers(1)
+	worker := s.shell(`WORKER=$$ exec "$0" queue work mails --ttl ` + bystanderSeconds + ` -- sh -c '
+		echo $PPID >parent; kill $WORKER; until [ -e finish ]; do sleep 0.1; done'`)
+	worker.says("The worker stops after task")
+	worker.harm("pause")
+	s.touch("finish")
+	supervisor := s.number("parent")
+	testtime.Until(t, "the end of the program", func() bool { return childrenOf(supervisor) == nil })
+	require.NoError(t, syscall.Kill(supervisor, syscall.SIGTERM))
+	require.NoError(t, worker.Process.Signal(syscall.SIGCONT))
+	require.Zero(t, worker.exitCode(), worker.out)
+	require.Equal(t, []string{"1"}, s.tasksLeft(), worker.out)
 }
 
 func TestAKilledWorkerRepeatsFewTasksAndLosesNone(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 // After exit code 0, a worker waits a moment for a signal that may have cut the task short: see
 // Signals.Settle. The next tasks run meanwhile. Each task keeps its claim until its end is stored,
-// and the ends are stored in order. So a stop or a crash loses no task, and those that run again
-// keep their order.
+// and the ends are stored in order. So a crash or a signal to all processes loses no task, and
+// those that run again keep their order. A stop of the worker alone repeats none.
 
 const (
 	// minDoubt is added to the time that a task has run. A busy worker has a task at each moment,

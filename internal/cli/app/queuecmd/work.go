@@ -95,7 +95,8 @@ does not, or gets a signal, the task goes back, and the attempt does not count.`
 // work returns nil when the user has stopped it.
 func (w *worker) work(ctx context.Context, q queue.Queue) error {
 	q.TTL = time.Duration(w.ttl) * time.Second
-	w.supervisor = &supervise.Supervisor{Stdout: w.Stdout, Stderr: w.Stderr, Signals: w.signals}
+	w.supervisor = &supervise.Supervisor{Stdout: w.Stdout, Stderr: w.Stderr, Signals: w.signals,
+		Label: w.args}
 	defer w.supervisor.Close()
 	if err := checkAccess(ctx, q); err != nil {
 		return unlessStopped(ctx, err)

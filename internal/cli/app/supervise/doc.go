@@ -34,10 +34,10 @@
 //	caller --- orders --> supervisor --- signals --> program
 //	       <-- reports --
 //
-// The supervisor has no arguments and no variables. It gets those of the program as an order, so
-// they neither act on it nor appear in /proc. It is also the witness of a process manager that
-// signals all processes of a unit, as systemd does by default. A worker keeps one for all its
-// tasks: see Supervisor.
+// The supervisor has no variables, and reads no arguments. It gets those of the program as an
+// order, so no variable acts on it or appears in /proc. It is also the witness of a process
+// manager that signals all processes of a unit, as systemd does by default. A worker keeps one for
+// all its tasks: see Supervisor.
 //
 // On Linux, both processes adopt the orphans below them, and reap them. See Main.
 package supervise

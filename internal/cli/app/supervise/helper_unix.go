@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"os"
 	"os/signal"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,25 +20,35 @@ func runSupervisor() {
 	}
 	// Only the caller stops the program. Nor must a closed stderr, or the watchdog of systemd, end
 	// this process.
-	signal.Notify(make(chan os.Signal, 1), append(stops, unix.SIGPIPE, unix.SIGABRT)...)
+	caught, log := make(chan os.Signal, 1), &stopLog{}
+	signal.Notify(caught, stops...)
+	go log.record(caught) // ends with the process
+	signal.Notify(make(chan os.Signal, 1), unix.SIGPIPE, unix.SIGABRT)
 	nameProcess(supervisorName)
 
 	link, err := asLink(os.Stdin)
 	if err != nil {
 		return // the caller reports that
 	}
-	orders, reports := receiveOrders(link), json.NewEncoder(link)
+	send := func(r report) error { // several goroutines call it, so it makes only one write
+		message, _ := json.Marshal(r) // it has only numbers and texts
+		_, err := link.Write(message)
+		return err
+	}
+	orders := receiveOrders(link, func(since time.Duration) {
+		go func() { _ = send(report{Ask: since, Answer: log.answer(since)}) }()
+	})
 	for o := range orders {
 		if o.Start == nil {
 			continue // it was meant for a program that has ended
 		}
 		k := &keeper{program: *o.Start, stdout: os.Stdout, stderr: os.Stderr,
-			firstHasEnded: func() { _ = reports.Encode(report{Early: true}) }}
+			firstHasEnded: func() { _ = send(report{Early: true}) }}
 		r := report{Began: systemClock()}
 		r.Result = supervise(k, o.input, orders, stops)
 		// The orphans of a daemon would pass for those of the next program, and be stopped with it.
 		r.Last = k.family != nil && len(k.family.members) > 0
-		if reports.Encode(r) != nil || r.Last {
+		if send(r) != nil || r.Last {
 			return
 		}
 	}

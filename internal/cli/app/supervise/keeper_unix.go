@@ -17,8 +17,9 @@ import (
 )
 
 // These are the times between two looks at the processes: during a stop, and after the first
-// process has ended by itself.
+// process has ended by itself. Then they grow from firstPoll to waitingPoll.
 const (
+	firstPoll    = time.Millisecond
 	stoppingPoll = 50 * time.Millisecond
 	waitingPoll  = 500 * time.Millisecond
 )
@@ -42,6 +43,7 @@ type order struct {
 	Lease *deadlines     `json:",omitempty"`
 	Stop  *stopCause     `json:",omitempty"`
 	Pass  syscall.Signal `json:",omitempty"`
+	Ask   time.Duration  `json:",omitempty"` // has a supervisor got a stop signal since then?
 
 	input *os.File // of Start; it may be nil
 }
@@ -178,8 +180,8 @@ func (k *keeper) untilNextStep() time.Duration {
 	switch next := untilNextAction(k.facts); {
 	case k.stopping:
 		return min(next, stoppingPoll)
-	case k.facts.firstEnded:
-		return min(next, waitingPoll)
+	case k.facts.firstEnded: // a background process, such as tee, often ends a moment later
+		return min(next, waitingPoll, firstPoll+k.facts.now-k.endedAt)
 	default:
 		return next
 	}

@@ -17,3 +17,10 @@ func TestASecondSignalMakesNoStopLonger(t *testing.T) {
 	k.stop(stopCause{Signal: syscall.SIGTERM})
 	require.Equal(t, first, k.facts.stop.KillAt)
 }
+
+func TestAShortBackgroundProcessCostsAShortWait(t *testing.T) {
+	k := &keeper{facts: facts{lease: deadlines{never, never}, stop: noStop, firstEnded: true}}
+	require.Equal(t, firstPoll, k.untilNextStep())
+	k.facts.now = time.Hour
+	require.Equal(t, waitingPoll, k.untilNextStep())
+}

@@ -24,6 +24,9 @@ type report struct {
 	Early bool          // the first process of a server has ended
 	Last  bool          // the supervisor ends
 	Began time.Duration // by systemClock
+
+	Ask    time.Duration // of the order that this report answers; it has no result then
+	Answer testimony
 }
 
 // newLink returns the caller's end, and the one for the supervisor.
@@ -87,8 +90,8 @@ func sendOrder(link *net.UnixConn, o order, input *os.File) error {
 	return err
 }
 
-// receiveOrders closes its result when the caller has gone.
-func receiveOrders(link *net.UnixConn) <-chan order {
+// receiveOrders closes its result when the caller has gone. asked must not block.
+func receiveOrders(link *net.UnixConn, asked func(since time.Duration)) <-chan order {
 	orders := make(chan order)
 	go func() { // ends with the process
 		defer close(orders)
@@ -97,6 +100,10 @@ func receiveOrders(link *net.UnixConn) <-chan order {
 			var o order
 			if messages.Decode(&o) != nil {
 				return
+			}
+			if o.Ask != 0 {
+				asked(o.Ask)
+				continue
 			}
 			if o.Start != nil { // the caller sends no further input before this program has ended
 				o.input, from.input = from.input, nil

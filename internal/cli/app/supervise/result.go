@@ -32,7 +32,20 @@ type Result struct {
 	Expired bool // the program was stopped because the lease was lost, or not renewed in time
 
 	startup time.Duration // that has passed before a supervisor has started the program
+	witness witness       // nil if a signal can reach the program without its supervisor
 }
+
+// witness knows whether the stop of the caller has gone to other processes, too.
+type witness interface{ askForStop() testimony }
+
+// testimony says whether a supervisor has got a stop signal.
+type testimony int
+
+const (
+	noTestimony testimony = iota // there is no supervisor that can tell
+	stopSeen
+	stopNotSeen
+)
 
 // Done reports whether the program has done its work.
 func (r Result) Done() bool { return r.Code == 0 && !r.Signaled && !r.Expired }

@@ -29,6 +29,7 @@ type Supervisor struct {
 	Stdout  io.Writer
 	Stderr  io.Writer
 	Signals *Signals
+	Label   []string
 }
 
 // Start does nothing here.

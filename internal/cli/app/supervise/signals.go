@@ -191,6 +191,9 @@ func (s *Signals) stopSignal() syscall.Signal {
 // A process manager may signal the program first, which can exit with 0 before cairn has got its
 // own signal. So Settle waits a moment, but not longer than the program has run. It also waits
 // after a signal to the supervisor, so that the caller knows of its stop before it blames a task.
+//
+// For a Shielded program, the supervisor can often tell instead: a stop that has gone to the caller
+// alone puts nothing in doubt.
 func (s *Signals) Settle(r Result, started time.Time) Result {
 	if r.NotStarted || (r.Signaled && !r.Outside) {
 		return r
@@ -198,7 +201,15 @@ func (s *Signals) Settle(r Result, started time.Time) Result {
 	ended := time.Now()
 	time.Sleep(min(doubtWindow, ended.Sub(started)-r.startup))
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	r.Signaled = r.Signaled || (s.stop != 0 && s.stopAt.After(ended.Add(-doubtWindow)))
+	stopped, stopAt := s.stop != 0, s.stopAt
+	s.mu.Unlock()
+	if r.Signaled || !stopped {
+		return r
+	}
+	told := noTestimony
+	if r.witness != nil {
+		told = r.witness.askForStop()
+	}
+	r.Signaled = told == stopSeen || (told == noTestimony && stopAt.After(ended.Add(-doubtWindow)))
 	return r
 }

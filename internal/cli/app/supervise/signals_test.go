@@ -45,6 +45,29 @@ func TestAStopAroundTheEndPutsItInDoubt(t *testing.T) {
 	}
 }
 
+func (t testimony) askForStop() testimony { return t }
+
+func TestTheSupervisorTellsWhetherAStopHasReachedTheProgram(t *testing.T) {
+	for _, c := range []struct {
+		told      testimony
+		sinceStop time.Duration
+		done      bool
+	}{
+		{stopNotSeen, 0, true}, {stopSeen, 0, false}, {stopSeen, time.Minute, false},
+		{noTestimony, 0, false}, {noTestimony, time.Minute, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSignals(make(chan os.Signal))
+			defer s.Release()
+			s.catch(t.Context())
+			require.True(t, s.Settle(Result{witness: c.told}, time.Now()).Done(), "without a stop")
+			s.receive(syscall.SIGTERM)
+			time.Sleep(c.sinceStop)
+			require.Equal(t, c.done, s.Settle(Result{witness: c.told}, time.Now()).Done(), c)
+		})
+	}
+}
+
 // A manager that signals the children first must not cost a task its attempt.
 func TestTheStopThatFollowsASignalToTheSupervisorIsAwaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

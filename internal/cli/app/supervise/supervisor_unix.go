@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"os/exec"
+	"sync"
 	"syscall"
 	"time"
 
@@ -22,16 +24,46 @@ type Supervisor struct {
 	Stdout  io.Writer // of all its programs
 	Stderr  io.Writer
 	Signals *Signals
+	// Label is shown by ps, and does nothing else. With the arguments of the program, a signal to
+	// all processes with that command line reaches the witness, too.
+	Label []string
 
 	process *supervisorProcess // nil if none runs
 }
 
 type supervisorProcess struct {
 	link    *net.UnixConn
-	reports *json.Decoder
 	exit    <-chan syscall.WaitStatus
 	orphans *family // in case it is killed
 	pid     int
+
+	sending   sync.Mutex
+	reports   chan report // about programs
+	questions sync.Map    // of askForStop: a channel for each Ask
+	linkEnded chan struct{}
+}
+
+func (p *supervisorProcess) send(o order, input *os.File) {
+	p.sending.Lock()
+	defer p.sending.Unlock()
+	_ = sendOrder(p.link, o, input) // it fails if the supervisor has ended, and so does receive
+}
+
+// receive returns when the link has ended.
+func (p *supervisorProcess) receive() {
+	defer close(p.linkEnded)
+	defer close(p.reports)
+	for messages := json.NewDecoder(p.link); ; {
+		var r report
+		switch {
+		case messages.Decode(&r) != nil:
+			return
+		case r.Ask != 0:
+			p.answered(r.Ask, r.Answer)
+		default:
+			p.reports <- r // Run waits for it
+		}
+	}
 }
 
 // Start does not wait until the process is ready. Run calls it, too, and reports its failure.
@@ -57,15 +89,17 @@ func (s *Supervisor) start() error {
 	}
 	defer func() { _ = theirs.Close() }()
 	defer s.Signals.whileStarting()()
-	p := &supervisorProcess{link: link, reports: json.NewDecoder(link), orphans: newFamily()}
+	p := &supervisorProcess{link: link, orphans: newFamily(), reports: make(chan report),
+		linkEnded: make(chan struct{})}
 	// The link is the standard input, because other descriptors may belong to the user.
-	p.pid, p.exit, err = startChild(&exec.Cmd{Path: self, Args: []string{supervisorName},
-		Env: []string{}, Stdin: theirs, Stdout: s.Stdout, Stderr: s.Stderr})
+	p.pid, p.exit, err = startChild(&exec.Cmd{Path: self, Env: []string{}, Stdin: theirs,
+		Args: append([]string{supervisorName}, s.Label...), Stdout: s.Stdout, Stderr: s.Stderr})
 	if err != nil {
 		_ = link.Close()
 		return err
 	}
 	s.process = p
+	go p.receive()
 	return nil
 }
 
@@ -99,30 +133,32 @@ func (c *Command) keepInSupervisor(p program, orders <-chan order) Result {
 		process.orphans = newFamily()
 	}
 
-	// A write fails if the supervisor has ended. The read of its report then fails, too.
-	_ = sendOrder(process.link, order{Start: &p}, c.input())
+	process.send(order{Start: &p}, c.input())
 	ended, sent := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(sent)
 		for {
 			select {
 			case o := <-orders:
-				_ = sendOrder(process.link, o, nil)
+				process.send(o, nil)
 			case <-ended:
 				return
 			}
 		}
 	}()
-	r, err := c.readReport(process.reports)
+	r, reported := c.readReport(process.reports)
 	close(ended)
 	<-sent // no order of this program may reach the next one
 
 	r.startup = r.Began - called
-	if err == nil && !r.Last {
+	if reported && !r.Last {
+		if p.Shielded && c.Supervisor != nil {
+			r.witness = programWitness{process, r.Began}
+		}
 		return r.Result
 	}
 	s.forget()
-	if status := <-process.exit; err != nil {
+	if status := <-process.exit; !reported {
 		process.orphans.kill()
 		return Result{Code: 1, Signaled: true, Outside: true,
 			Failure: "the supervisor has ended: " + Result{}.ended(status).Failure}
@@ -130,12 +166,11 @@ func (c *Command) keepInSupervisor(p program, orders <-chan order) Result {
 	return r.Result
 }
 
-// readReport returns the report that has the result.
-func (c *Command) readReport(reports *json.Decoder) (report, error) {
+// readReport returns the report that has the result, or false if the link has ended.
+func (c *Command) readReport(reports <-chan report) (report, bool) {
 	for ; ; c.firstHasEnded() {
-		var r report
-		if err := reports.Decode(&r); err != nil || !r.Early {
-			return r, err
+		if r, open := <-reports; !r.Early {
+			return r, open
 		}
 	}
 }
