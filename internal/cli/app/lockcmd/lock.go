@@ -59,7 +59,7 @@ expires. If the key is deleted, they get SIGKILL at once.`,
 				return err
 			}
 			defer c.Close()
-			r.signals = supervise.TakeSignals(a)
+			r.signals = supervise.TakeSignals(a, a.Signals)
 			defer r.signals.Release()
 			r.signals.StopsOnly = asEtcd(a) || len(r.command) == 0
 			ctx, stop := a.Interruptible(cmd.Context())

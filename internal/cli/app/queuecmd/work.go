@@ -78,7 +78,8 @@ does not, or gets a signal, the task goes back, and the attempt does not count.`
 			if _, err := supervise.Find(w.args[0]); err != nil {
 				return frame.WithCode(supervise.NotStarted(err).Code, err)
 			}
-			w.environ, w.signals = supervise.HideCredentials(a.Environ), supervise.TakeSignals(a)
+			w.environ = supervise.HideCredentials(a.Environ)
+			w.signals = supervise.TakeSignals(a, a.Signals)
 			defer w.signals.Release()
 			return withQueue(a, cmd, frame.TextOnly, args[0], w.work)
 		},

@@ -48,7 +48,7 @@ If a template or its check fails, or keys vanish without a deletion, the last go
 				return err
 			}
 			defer t.close()
-			signals := supervise.TakeSignals(a)
+			signals := supervise.TakeSignals(a, a.Signals)
 			signals.RepeatEnds = true // the first one waits for a reload
 			defer signals.Release()
 			if watch {

@@ -24,7 +24,7 @@ import (
 
 // supervise stays beside the program, to list it or to restart it.
 func (o *options) supervise(a *frame.Session, cmd *cobra.Command) error {
-	signals := supervise.TakeSignals(a)
+	signals := supervise.TakeSignals(a, a.Signals)
 	defer signals.Release()
 	cluster, err := a.Configure(cmd, frame.TextOnly)
 	if err != nil {

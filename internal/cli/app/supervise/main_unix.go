@@ -15,13 +15,22 @@ const (
 	launcherName   = "cairn-launcher"
 )
 
-func runHelper() {
-	switch os.Args[0] {
-	case supervisorName:
-		ownsProcess = true
+// The supervisor does not wait for main, so Go sets up neither gRPC nor the server for it. "lock"
+// waits for that start. It holds only while this package imports none of them.
+func init() {
+	if len(os.Args) == 0 || os.Args[0] != supervisorName {
+		return
+	}
+	ownsProcess = true
+	go func() { // this goroutine is locked to its thread, which would slow down each task
 		runSupervisor()
 		os.Exit(0)
-	case launcherName:
+	}()
+	select {}
+}
+
+func runHelper() {
+	if os.Args[0] == launcherName {
 		os.Exit(runLauncher(os.Args[1:]))
 	}
 }

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"github.com/cairn-kv/cairn/internal/cli/frame"
 )
 
 const (
@@ -76,14 +74,21 @@ type Signals struct {
 	stopAt time.Time
 }
 
+// Interrupted is the session of a command. An import of its package would delay the start of the
+// supervisor: see init.
+type Interrupted interface {
+	InterruptBy(catch func(context.Context) context.Context)
+}
+
 // TakeSignals makes the interrupts of a command follow this contract, until Release. The context
 // of Interruptible and WithCluster then ends with the first stop signal. A signal to pass on is
 // dropped if no program runs.
 //
 // Nothing is caught before that context is made, so Ctrl-C still ends a prompt for a password.
-func TakeSignals(a *frame.Session) *Signals {
-	s := newSignals(a.Signals)
-	a.InterruptBy(s.catch)
+// source is nil for the signals of the process.
+func TakeSignals(command Interrupted, source <-chan os.Signal) *Signals {
+	s := newSignals(source)
+	command.InterruptBy(s.catch)
 	return s
 }
 
