@@ -50,9 +50,13 @@ func newTaskEnds(stop func()) *taskEnds {
 
 // add begins to end a task at once, and then waits while too many ends are not stored.
 func (e *taskEnds) add(task *queue.Task, end func(awaitEarlier func()) error) {
-	earlier, own, id := e.last, &taskEnd{stored: make(chan struct{})}, task.ID
+	e.addWith(task.EndInBackground, task.ID, end)
+}
+
+func (e *taskEnds) addWith(background func(func()), id string, end func(func()) error) {
+	earlier, own := e.last, &taskEnd{stored: make(chan struct{})}
 	e.last = own
-	task.EndInBackground(func() {
+	background(func() {
 		err := end(func() { <-earlier.stored })
 		if err != nil {
 			err = fmt.Errorf("task %s: %w", words.Shown(id), err)

@@ -3,6 +3,7 @@
 package supervise
 
 import (
+	"os"
 	"syscall"
 	"testing"
 	"time"
@@ -23,4 +24,14 @@ func TestAShortBackgroundProcessCostsAShortWait(t *testing.T) {
 	require.Equal(t, firstPoll, k.untilNextStep())
 	k.facts.now = time.Hour
 	require.Equal(t, waitingPoll, k.untilNextStep())
+}
+
+// The collector of garbage would hide that from a test that counts descriptors.
+func TestTheSupervisorClosesTheInputOfAProgram(t *testing.T) {
+	input, err := os.Open(os.DevNull)
+	require.NoError(t, err)
+	k := &keeper{program: program{Path: []byte(t.TempDir()), Args: asBytes([]string{"folder"}),
+		Lease: deadlines{never, never}}}
+	require.True(t, supervise(k, input, nil, []os.Signal{syscall.SIGTERM}).NotStarted)
+	require.ErrorIs(t, input.Close(), os.ErrClosed)
 }
