@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/crash"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -124,6 +125,7 @@ func (l *looper) finish(by runner, relieve func()) (relieved bool) {
 
 // roundInTurn runs a round, and ends the turn that the caller has taken.
 func (l *looper) roundInTurn() chores {
+	defer crash.OnPanic() // the turn would never end, and the member would only seem to live
 	todo := l.round()
 	<-l.turn
 	return todo

@@ -3,14 +3,13 @@ package rpc
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
-	"runtime/debug"
 	"sync"
 
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/base/crash"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
@@ -71,7 +70,7 @@ func (c *localCall) runUnary(decode func(any) error) (any, error) {
 func (c *localCall) runHere(request []byte, response any) error {
 	defer c.server.workers.running.Done()
 	defer c.leave()
-	defer exitAfterPanic()
+	defer crash.OnPanic() // as after the panic of any other handler
 	m, err := c.runUnary(func(m any) error { return c.decode(request, m) })
 	if err != nil {
 		return c.finish(err)
@@ -81,15 +80,6 @@ func (c *localCall) runHere(request []byte, response any) error {
 		return err
 	}
 	return c.takeResponse(data, response)
-}
-
-// exitAfterPanic ends the process, as the panic of any other handler does. The caller may be
-// net/http, which would recover, and go on with the locks that the handler holds.
-func exitAfterPanic() {
-	if p := recover(); p != nil {
-		go panic(fmt.Sprintf("%v\n%s", p, debug.Stack()))
-		select {}
-	}
 }
 
 // start runs the handler in a goroutine, which ends soon after c.ctx.
