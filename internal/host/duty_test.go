@@ -269,3 +269,56 @@ func TestABorrowedApplyStartsItsCompaction(t *testing.T) {
 		}
 	})
 }
+
+func TestTheWriteOfAReaderThatHangsInAnApplyGoesToTheLog(t *testing.T) {
+	inCluster(t, "a b", func(t *testing.T, l *lan, hs []*Host) {
+		// So the second entry and the commit of the first one come in one message.
+		l.keep(func(m *raftpb.Message) bool {
+			return m.GetType() == raftpb.MsgApp && len(m.GetEntries()) == 0
+		})
+		time.Sleep(time.Millisecond)
+		putKey(t, hs[0], "first")
+		defer l.rigOf(hs[1]).stallEngine()()
+		committed := hs[0].shared.Committed()
+		submitPut(t, hs[0])
+		time.Sleep(time.Millisecond)
+		require.True(t, hs[1].applier.duty.isLent(), "the reader of entries hangs")
+		require.Equal(t, committed, hs[0].shared.Committed())
+
+		time.Sleep(relievedWithin)
+		require.Equal(t, committed+1, hs[0].shared.Committed())
+	})
+}
+
+func TestARelievedReaderAcknowledgesItsWriteOnceItIsSynced(t *testing.T) {
+	inCluster(t, "a b", func(t *testing.T, l *lan, hs []*Host) {
+		release := l.rigOf(hs[1]).hangDisk()
+		time.Sleep(time.Millisecond)
+		committed := hs[0].shared.Committed()
+		submitPut(t, hs[0])
+		time.Sleep(time.Millisecond)
+		lent := hs[1].log.duty.isLent()
+		// A further message would wake the goroutine of the log, which runs a round, too.
+		l.keep(func(m *raftpb.Message) bool { return m.GetType() == raftpb.MsgApp })
+		time.Sleep(250 * time.Millisecond) // between two ticks
+		before := hs[0].shared.Committed()
+		release()
+		require.True(t, lent, "the reader of entries hangs")
+		require.Equal(t, committed, before, "an entry is acknowledged before its sync")
+
+		time.Sleep(time.Millisecond)
+		require.Equal(t, committed+1, hs[0].shared.Committed())
+	})
+}
+
+func TestABatchThatIsTooLargeToLendWaitsForNoTick(t *testing.T) {
+	inCluster(t, "a b", func(t *testing.T, _ *lan, hs []*Host) {
+		time.Sleep(5*time.Second + time.Millisecond) // the upkeep of the index ends
+		began := time.Now()
+		propose(t, hs[0], wire.KindPut,
+			&pb.PutRequest{Key: []byte("k"), Value: make([]byte, maxSmallBytes)})
+		require.Less(t, time.Since(began), time.Millisecond)
+		time.Sleep(time.Millisecond)
+		require.Equal(t, hs[0].KV().Rev(), hs[1].KV().Rev())
+	})
+}

@@ -181,6 +181,49 @@ func TestRenewalsAndReportsTravelOnTheStream(t *testing.T) {
 	})
 }
 
+// lazyCallee gives the held answers in Work, as a host does in its round.
+type lazyCallee struct{ testCallee }
+
+func (c *lazyCallee) Work() {
+	for _, answer := range c.takeHeld() {
+		answer()
+	}
+}
+
+func TestWorkFollowsEachCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := takingCalls(newMemoryMember(t, 1, nil), nil)
+		b := takingCalls(newMemoryMember(t, 2, nil), func(c *Config) { c.Callee = &lazyCallee{} })
+		connect(t, a.testMember, b.testMember)
+		a.awaitCalls(b)
+		for range 3 {
+			require.EqualValues(t, ttlOnStream, a.renew(b, heldLease))
+		}
+	})
+}
+
+func TestTheReportOfAnotherMemberOnTheStreamDoesNotCount(t *testing.T) {
+	withCalls(t, func(t *testing.T, a, b *calledMember) {
+		b.callee.id = 3
+		w, err := a.client.Witness(t.Context(), testCluster, b.self())
+		require.NoError(t, err)
+		require.Equal(t, cluster.Progress{Member: 2}, w.Own, "requests tell who is there")
+	})
+}
+
+// Without keys, only the end of the stream keeps a removed member from calling.
+func TestTheRemovalOfAMemberEndsItsStreamOfCalls(t *testing.T) {
+	withCalls(t, func(t *testing.T, a, b *calledMember) {
+		a.stop()
+		stream := openCalls(t, b.testMember, "1").Body.(io.ReadWriter)
+		b.t.SetPeers([]cluster.Member{b.self()})
+		synctest.Wait()
+		_, _ = stream.Write(callFrame{callWitness, 1, nil}.appendTo(nil)) // it may fail already
+		_, err := newCallReader(stream).next()
+		require.Error(t, err)
+	})
+}
+
 func TestAMemberThatTakesNoCallsGetsRequests(t *testing.T) {
 	withCalls(t, func(t *testing.T, a, b *calledMember) {
 		b.stop() // the previous release comes back

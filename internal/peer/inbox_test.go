@@ -3,7 +3,9 @@ package peer
 import (
 	"bytes"
 	"context"
+	"io"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
@@ -78,4 +80,33 @@ func TestTheNextGoroutineReadsOnWhileWorkHangs(t *testing.T) {
 		require.EqualValues(t, i, got[i].GetIndex())
 		(<-inbox.reliefs)()
 	}
+}
+
+// relievedInbox tells each reader that another goroutine has its stream.
+type relievedInbox struct{ passingInbox }
+
+func (relievedInbox) Work(bool, func()) bool { return true }
+
+func TestARelievedReaderLeavesTheStreamAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newMemoryMember(t, 1, nil), newMemoryMember(t, 2, nil)
+		b.t.Stop()
+		b.start(func(c *Config) { c.Inbox = relievedInbox{passingInbox{b}} })
+		connect(t, a, b)
+
+		w := frameWriter{kind: streamApp, self: 1, other: 2}
+		var reads []io.Reader
+		for index := range uint64(2) {
+			w.page.reset()
+			require.NoError(t, w.message(entriesAfter(index, 1)))
+			frame := w.page.b[len(w.page.b)-w.page.size():]
+			reads = append(reads, bytes.NewReader(bytes.Clone(frame)))
+		}
+		r := &reading{streamReader: newStreamReader(b.t.peer(1), streamApp),
+			frames: newFrameReader(streamApp, io.MultiReader(reads...), 2, 1),
+			ended:  make(chan error, 1)}
+		r.readOn()
+		require.Len(t, b.received(), 1)
+		require.Empty(t, r.ended)
+	})
 }

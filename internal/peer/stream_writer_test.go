@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -84,6 +85,18 @@ func TestAFullSocketDelaysOnlyItsOwnMessages(t *testing.T) {
 	}
 	l.close()
 	<-ended
+}
+
+// A connection in memory leaves a rest of each write that does not wait.
+func TestTheRestOfAShortMessageWaitsForNoTick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newMemoryMember(t, 1, nil), newMemoryMember(t, 2, nil)
+		connect(t, a, b)
+		synctest.Wait()
+		a.t.Send([]*raftpb.Message{beat(1, 2, 1)})
+		synctest.Wait()
+		require.Len(t, b.received(), 1)
+	})
 }
 
 func TestOnlyShortMessagesAreWrittenAtOnce(t *testing.T) {

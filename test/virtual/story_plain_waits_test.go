@@ -98,3 +98,22 @@ func TestAWaitDoesNotUseTheWatchOfAnotherUser(t *testing.T) {
 		require.Equal(t, 403, (<-bob).status)
 	})
 }
+
+func TestAWaitDoesNotUseTheWatchOfAnotherToken(t *testing.T) {
+	tell(t, virtual.Features{Passwords: true, Voters: 1}, func(t *testing.T, s *story) {
+		key := s.addUser("ann")
+		s.addUser("bob")
+		s.ok(s.k.UserGrantRole(s.ctx, "bob", "ann"))
+		waitAs := func(user string) <-chan plainResponse {
+			login, err := s.k.Authenticate(s.ctx, user, "pw")
+			require.NoError(t, err)
+			return s.beginWait("/kv/"+key+"?wait=1m", "Authorization", login.Token)
+		}
+		ann, bob := waitAs("ann"), waitAs("bob")
+
+		s.ok(s.k.UserRevokeRole(s.ctx, "bob", "ann"))
+		s.put(key, "secret")
+		require.Equal(t, "secret", (<-ann).body)
+		require.Equal(t, 403, (<-bob).status)
+	})
+}

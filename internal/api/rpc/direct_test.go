@@ -34,3 +34,20 @@ func TestAFullSocketStopsNeitherADirectSenderNorOtherClients(t *testing.T) {
 		require.Equal(f, answer{outcome: "200/0", data: sent.String(), ended: true}, deaf.newest())
 	})
 }
+
+// A connection in memory leaves a rest of each direct write.
+func TestTheRestOfADirectAnswerWaitsForNoOtherOutput(t *testing.T) {
+	withGuard(t, 0, func(f *fixture) {
+		r := f.raw()
+		r.open("Chat")
+		sent := ""
+		for i := range 3 {
+			synctest.Wait()
+			m := message(strconv.Itoa(i))
+			sent += m
+			r.send(http2.FrameData, 0, r.id, m)
+			synctest.Wait()
+			require.Equal(f, sent, r.newest().data)
+		}
+	})
+}
