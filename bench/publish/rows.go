@@ -99,6 +99,8 @@ var rows = []row{
 	show("5 ms apart", "3 members, 5 ms apart: 1 client renews many leases at the leader",
 		report.Throughput),
 	loaded,
+	show("paced: Kubernetes with 1500 n", "Kubernetes with 1,500 nodes and a compaction",
+		report.CPUPerSecond, report.WriteP99, report.ListPage),
 	show("values: a page .*, cold", "a page of 500 pods that nobody has read", report.Time),
 	show("values: a page .*, read before", "a page of 500 pods that was read before", report.Time),
 	show("values: 200 clients", "3 members: 200 clients put 1 KB",

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2154,SC2034
 # For causes.sh: runs services, jobs and queues, and checks what Prometheus and the doctor say about them.
 
 endpoints() { echo "${client[m1]},${client[m2]},${client[m3]}"; }
@@ -48,7 +48,7 @@ follow_doctor() {
 	local command
 	command=$(app doctor -w json | jq -er --arg code "$1" '.findings[] | select(.code == $code and (.severe | not)) | .commands[0]') ||
 		fail "the doctor does not say $1: $(app doctor)"
-	# shellcheck disable=SC2317
+	# shellcheck disable=SC2317,SC2329
 	(cairn() { "$binary" "$@"; } && eval "$command") >"$dir/out" 2>&1 || fail "$command: $(cat "$dir/out")"
 	grep -qi "$2" "$dir/out" || fail "$command does not say \"$2\": $(cat "$dir/out")"
 }
