@@ -44,7 +44,7 @@ function Page({ name }: { name?: Bytes }) {
 
 function List({ view, changed }: Props) {
   const troubled = troubledIn(view.report);
-  const queues = byRank(view.report!.queues, (q) => (troubled.has(q.name) ? 0 : q.paused ? 1 : 2));
+  const queues = byRank(view.report?.queues ?? [], (q) => (troubled.has(q.name) ? 0 : q.paused ? 1 : 2));
   if (queues.length === 0 && !view.more) {
     return <Empty>{view.restricted ? `${pt.noneReadable} ${pt.restricted}` : pt.noQueues}</Empty>;
   }
@@ -88,7 +88,7 @@ const Counts = ({ queues, view, changed }: Props & { queues: Queue[] }) => (
 
 function QueueRow({ queue, view, changed }: Props & { queue: Queue }) {
   const name = fromText(queue.name);
-  const problems = view.report!.problems.filter((p) => p.name === queue.name);
+  const problems = view.report?.problems.filter((p) => p.name === queue.name) ?? [];
   const isPartial = view.partial_queues?.includes(queue.name);
   const figure = (n: number) => `${isPartial ? "≥ " : ""}${count(n)}`;
   return (
@@ -131,7 +131,7 @@ function QueueRow({ queue, view, changed }: Props & { queue: Queue }) {
 
 function One({ name, view, changed }: Props & { name: Bytes }) {
   const none = { name: asName(name), waiting: 0, taken: 0, backoff: 0, failed: 0, paused: false };
-  const queue: Queue = view.report!.queues[0] ?? none; // the view leaves out an empty queue
+  const queue: Queue = view.report?.queues[0] ?? none; // the view leaves out an empty queue
   if (!view.tasks) return <p class="warning">{pt.tasksUnknown}</p>;
   const tasks = byRank(view.tasks, (task) => stateOrder.indexOf(task.state));
   const rest = queue.waiting + queue.taken + queue.backoff + queue.failed - tasks.length;

@@ -37,7 +37,7 @@ export function inChinese(cause: string): string {
   if (cause.length > longest) return cause;
   for (const [i, pattern] of patterns.entries()) {
     const parts = pattern.exec(cause)?.slice(1);
-    if (parts) return causes[i][1].replaceAll("%", () => inChinese(parts.shift()!));
+    if (parts) return causes[i][1].replaceAll("%", () => inChinese(parts.shift() ?? ""));
   }
   return cause;
 }

@@ -38,7 +38,7 @@ export function join(groups: Group[], report: Report | undefined, prefix: Bytes)
 /** rowsOf also counts the instances that neither call has named. */
 export function rowsOf({ group, service }: Joined, prefix: Bytes): { rows: Row[]; total: number } {
   const instances = service?.instances ?? [];
-  const byKey = new Map(instances.filter((i) => i.key).map((i) => [encoded(i.key!), i]));
+  const byKey = new Map(instances.flatMap((i) => (i.key ? [[encoded(i.key), i] as const] : [])));
   const byAddress = new Map(instances.map((i) => [i.address, i]));
   const rows = (group.participants ?? []).map((listing): Row => {
     const address = (listing.addresses?.[0] ?? listing.value ?? "").replace(/^(?!unix)\w+:\/\//, "");
@@ -48,10 +48,14 @@ export function rowsOf({ group, service }: Joined, prefix: Bytes): { rows: Row[]
 
   const at = new Map(rows.map((row) => [row.address, row]));
   const rowAt = (address: string) => {
-    if (!at.has(address)) rows.push(at.set(address, { address, instance: byAddress.get(address) }).get(address)!);
-    return at.get(address)!;
+    const known = at.get(address);
+    if (known) return known;
+    const row: Row = { address, instance: byAddress.get(address) };
+    at.set(address, row);
+    rows.push(row);
+    return row;
   };
-  const fits = (i: { address: string }) => pathOf(service!, i.address).startsWith(prefix);
+  const fits = (i: { address: string }) => service && pathOf(service, i.address).startsWith(prefix);
   for (const { address, mark } of instances.filter(fits)) {
     const row = rowAt(address);
     if (mark) row.mark = { key: encoded(mark), value: address };

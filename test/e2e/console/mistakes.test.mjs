@@ -56,7 +56,10 @@ test("Back asks before it drops a form, and closes one without text", async () =
   await save(page);
   await sees(page, '"5m" is not understood');
   for (let i = 0; i < 2; i++) {
-    await page.evaluate(() => new Promise((went) => (addEventListener("hashchange", () => went()), history.back())));
+    await page.evaluate(() => new Promise((went) => {
+      addEventListener("hashchange", () => went());
+      history.back();
+    }));
     await sees(page, "What you have typed is not saved.");
     assert.ok(page.url().endsWith("#/keys"));
   }
@@ -218,7 +221,10 @@ test("the page Audit skips no line of a busy second", async () => {
   const seen = new Set();
   for (let shown = []; ; await older.click()) {
     const before = String(shown);
-    await until(async () => (shown = await page.locator("td a.key").allTextContents()).length > 0 && String(shown) !== before, "other lines");
+    await until(async () => {
+      shown = await page.locator("td a.key").allTextContents();
+      return shown.length > 0 && String(shown) !== before;
+    }, "other lines");
     for (const key of shown) seen.add(key);
     if ((await older.count()) === 0) break;
     assert.doesNotMatch(page.url(), /to=\d+$/, "a whole second may have more lines than a page");
