@@ -233,8 +233,10 @@ func TestALocalClusterStartsAsPrinted(t *testing.T) {
 func TestTheManualShowsEachCommand(t *testing.T) {
 	t.Parallel()
 	var manual strings.Builder
-	for _, page := range translations(t) {
-		manual.WriteString(textOf(t, page))
+	for _, page := range pages(t) {
+		if dir := filepath.Dir(page); dir == "guide" || dir == "cookbook" || dir == "." {
+			manual.WriteString(textOf(t, page))
+		}
 	}
 	help := shellIn(t, t.TempDir())("cairn help")
 	commands := regexp.MustCompile(`(?m)^  (cairn [a-z][\w-]*)`).FindAllStringSubmatch(help, -1)
