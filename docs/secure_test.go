@@ -234,7 +234,7 @@ func TestTheManualShowsEachCommand(t *testing.T) {
 	t.Parallel()
 	var manual strings.Builder
 	for _, page := range pages(t) {
-		if dir := filepath.Dir(page); dir == "guide" || dir == "cookbook" || dir == "." {
+		if strings.HasPrefix(filepath.ToSlash(page), "../docs/guide/") {
 			manual.WriteString(textOf(t, page))
 		}
 	}

@@ -214,9 +214,9 @@ test("Ctrl S saves a v2 key, and a hidden one is shown", async (t) => {
 test("the page Audit skips no line of a busy second", async () => {
   const puts = 1200;
   await Promise.all(Array.from({ length: 40 }, async (_, i) => {
-    for (let j = 0; j < puts / 40; j++) await put(`busy/${i}-${j}`, "");
+    for (let j = 0; j < puts / 40; j++) await put(`audited/${i}-${j}`, "");
   }));
-  const page = await open("audit?p=busy/");
+  const page = await open("audit?p=audited/");
   const older = page.getByRole("button", { name: "Show older ones" });
   const seen = new Set();
   for (let shown = []; ; await older.click()) {
