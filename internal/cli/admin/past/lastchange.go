@@ -75,21 +75,23 @@ func (h *history) wasDeleted(revision int64, key string) bool {
 // offerDeletions names the runs of deletions that may be the mistake in the place of an edit. It
 // reports whether the last of them is another change than the edit.
 func (h *history) offerDeletions(edit undo.Edit) (differs bool) {
-	for _, run := range h.runs.Runs(undo.Deletion, 1) {
-		h.offerLarger(run, "deletion")
-		switch {
-		case run.Last < edit.First:
-			h.Note("An earlier deletion: %s.", h.describeRun(run))
-			h.Note("To undo that one: %s", h.commandFor(run))
-		case run.First != edit.First || run.Requests != edit.Requests:
-			h.Note("All deletions of these seconds: %s.", h.describeRun(run))
-			h.Note("To undo those: %s", h.commandFor(run))
-		default:
-			return false
-		}
-		return true
+	last := h.runs.Runs(undo.Deletion, 1)
+	if len(last) == 0 {
+		return false
 	}
-	return false
+	run := last[0]
+	h.offerLarger(run, "deletion")
+	switch {
+	case run.Last < edit.First:
+		h.Note("An earlier deletion: %s.", h.describeRun(run))
+		h.Note("To undo that one: %s", h.commandFor(run))
+	case run.First != edit.First || run.Requests != edit.Requests:
+		h.Note("All deletions of these seconds: %s.", h.describeRun(run))
+		h.Note("To undo those: %s", h.commandFor(run))
+	default:
+		return false
+	}
+	return true
 }
 
 func describeCounts(counts undo.Counts) string {
