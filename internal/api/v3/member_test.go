@@ -134,7 +134,7 @@ func (b *member) Leader() cluster.ID {
 }
 
 // newTestServer makes a server for the member. Every token is the name of its user.
-func newTestServer(t testing.TB, b *member, change func(*Config)) *Server {
+func newTestServer(t testing.TB, b Backend, change func(*Config)) *Server {
 	cfg := Config{
 		MaxRequestBytes:  1 << 20,
 		MaxTxnOps:        128,

@@ -37,11 +37,10 @@ func TestAMemberThatLagsKeepsTheMirrorClosed(t *testing.T) {
 			require.NoError(t, err)
 		}
 		putV2(machine.MirrorRecord, "m")
-		service := newTestServer(t, m, nil).interceptor.service
-		service.Member = laggingMember{m, func() {
+		service := newTestServer(t, laggingMember{m, func() {
 			putV2(access.V2EnabledRecord, "true")
 			putV2("/1/key", "secret")
-		}}
+		}}, nil).interceptor.service
 
 		body, err := proto.Marshal(request)
 		require.NoError(t, err)
