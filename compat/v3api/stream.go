@@ -16,6 +16,7 @@ type watchStream struct {
 	call   pb.Watch_WatchClient
 	cancel context.CancelFunc
 	done   chan struct{}
+	ofEtcd bool
 
 	mu       sync.Mutex
 	changed  chan struct{} // closed and replaced when a response arrives
@@ -39,14 +40,14 @@ type watcher struct {
 	createdAt int64
 }
 
-func openStream(s *side) (*watchStream, error) {
+func openStream(s *side, ofEtcd bool) (*watchStream, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	call, err := pb.NewWatchClient(s.conn).Watch(ctx)
 	if err != nil {
 		cancel()
 		return nil, err
 	}
-	w := &watchStream{call: call, cancel: cancel, done: make(chan struct{}),
+	w := &watchStream{call: call, cancel: cancel, done: make(chan struct{}), ofEtcd: ofEtcd,
 		changed: make(chan struct{}), watchers: map[int64]*watcher{}}
 	go w.receive()
 	return w, nil
@@ -160,7 +161,8 @@ func (w *watcher) take(s *watchStream, r *pb.WatchResponse) {
 	if r.Header.Revision < last {
 		s.fault("watcher %d: header revision %d under an event of %d", w.id, r.Header.Revision, last)
 	}
-	if r.Header.Revision < w.createdAt {
+	// etcd 3.7 sometimes sends a header that is older than the creation of the watcher.
+	if r.Header.Revision < w.createdAt && !s.ofEtcd {
 		s.fault("watcher %d: header revision %d after %d", w.id, r.Header.Revision, w.createdAt)
 	}
 	w.events = append(w.events, r.Events...)

@@ -50,11 +50,11 @@ type watches struct {
 }
 
 func newPair(etcd, cairn *side) (*streamPair, error) {
-	a, err := openStream(etcd)
+	a, err := openStream(etcd, true)
 	if err != nil {
 		return nil, err
 	}
-	b, err := openStream(cairn)
+	b, err := openStream(cairn, false)
 	return &streamPair{etcd: a, cairn: b, proxied: cairn.proxied}, err
 }
 
