@@ -15,7 +15,6 @@ import (
 	"github.com/cairn-kv/cairn/client/queue"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 // Command returns the command.
@@ -66,72 +65,4 @@ func namingForeignKeys(ctx context.Context, a *frame.Session) context.Context {
 			a.Note("Further keys that are no tasks are left alone, too, and are not named.")
 		}
 	})
-}
-
-func retryCommand(a *frame.Session) *cobra.Command {
-	var all bool
-	cmd := &cobra.Command{
-		Use:   "retry NAME [ID...]",
-		Short: "Puts back tasks that are set aside",
-		Long: `Puts back tasks that have failed too often. Each keeps its ID and its place in the
-queue, and its attempts begin again.`,
-		Example: `  cairn queue retry queues/mails --all`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 || all == (len(args) > 1) {
-				return frame.BadArgs("name the queue, and either the IDs of tasks or --all")
-			}
-			name, ids := args[0], args[1:]
-			return withQueue(a, cmd, frame.TextOnly, name,
-				func(ctx context.Context, q queue.Queue) error { return retry(ctx, a, q, ids) })
-		},
-	}
-	cmd.Flags().BoolVar(&all, "all", false, "put back each task that is set aside")
-	return cmd
-}
-
-// retry puts back the tasks with some IDs, or else all.
-func retry(ctx context.Context, a *frame.Session, q queue.Queue, ids []string) error {
-	all := len(ids) == 0
-	if all {
-		var err error
-		if ids, err = idsAside(ctx, a, q); err != nil {
-			return err
-		}
-	}
-	var moved int64
-	defer func() { a.Say("Put back %s.", words.Counted(moved, "task")) }()
-	for _, id := range ids {
-		_, err := frame.Pace(ctx, a, func(ctx context.Context) (struct{}, error) {
-			return struct{}{}, q.Retry(ctx, id)
-		})
-		switch {
-		case err == nil:
-			moved++
-		case !errors.Is(err, queue.ErrNotAside):
-			return fmt.Errorf("task %s: %w", words.Shown(id), err)
-		case !all: // otherwise somebody else was faster
-			return fmt.Errorf("task %s: %w. To see the IDs, run: %s",
-				words.Shown(id), err, a.Command("queue list", []string{q.Name}, ""))
-		}
-	}
-	return nil
-}
-
-// idsAside returns the tasks for --all. Workers of cairn 0.10.0 have also set aside keys with other
-// IDs. Such a key may be a setting, so it becomes a task only if the user names it.
-func idsAside(ctx context.Context, a *frame.Session, q queue.Queue) (ids []string, _ error) {
-	for kv, err := range q.Client.Prefix(ctx, q.AsidePrefix(), client.WithKeysOnly()) {
-		if err != nil {
-			return nil, err
-		}
-		id := string(kv.Key[len(q.AsidePrefix()):])
-		switch {
-		case keylayout.IsTaskID(id):
-			ids = append(ids, id)
-		case kv.Lease == 0 && keylayout.RoleOf(string(kv.Key), "", 0) == keylayout.RoleSetting:
-			a.Note("Left alone: %s may be no task. If it is one, run: %s",
-				words.Shown(string(kv.Key)), a.Command("queue retry", []string{q.Name, id}, ""))
-		}
-	}
-	return ids, nil
 }
