@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -114,7 +115,7 @@ func ServeGRPCIfAsked() {
 	} = grpc.NewServer()
 	if kind == ownServer {
 		server = rpc.NewServer(rpc.Config{Codec: encoding.GetCodecV2(proto.Name),
-			MaxMessageBytes: 1 << 20, MaxHeaderBytes: 1 << 16})
+			MaxMessageBytes: 1 << 20, MaxHeaderBytes: 1 << 16, HandshakeTimeout: time.Minute})
 	}
 	pb.RegisterKVServer(server, fixedKV{})
 	listener, err := net.Listen("tcp", addr)
