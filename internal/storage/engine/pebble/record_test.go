@@ -48,6 +48,9 @@ func belowDeletions(t testing.TB, n, size, tables int) *Engine {
 func TestRecordSkipsTablesOfDeletions(t *testing.T) {
 	const records, reads = 8000, 8000 / spread
 	e := belowDeletions(t, records, 2000, 6)
+	for !e.cacheSizer.isWhole() { // rare reads use no iterator
+		e.cacheSizer.noteRead()
+	}
 	blocks := func() int {
 		cache := e.db.Metrics().BlockCache
 		return int(cache.Hits + cache.Misses)
