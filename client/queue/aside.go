@@ -57,28 +57,43 @@ func (t *Task) SetAside(ctx context.Context) error {
 // Retry puts back a task that is set aside. It keeps its ID and its place in the queue, and its
 // Attempts begin again. One whose ID is no time gets a new ID, because no worker would take it.
 func (q Queue) Retry(ctx context.Context, id string) error {
-	aside, key := q.AsidePrefix()+id, q.taskKey(id)
-	if !keylayout.IsTaskID(id) {
-		key = q.taskKey(keylayout.TaskID(time.Now()))
+	return q.RetryTogether(ctx, []string{id})
+}
+
+// RetryTogether is Retry for several tasks in one transaction: it puts back all of them, or none.
+// With the default limits of a member, that holds up to 42 tasks, and 1.5 MiB.
+func (q Queue) RetryTogether(ctx context.Context, ids []string) error {
+	keys, reads, now := make([]string, len(ids)), []client.Op{}, time.Now()
+	for i, id := range ids {
+		keys[i] = q.taskKey(id)
+		if !keylayout.IsTaskID(id) {
+			keys[i] = q.taskKey(keylayout.TaskID(now.Add(time.Duration(i))))
+		}
+		reads = append(reads, client.OpGet(q.AsidePrefix()+id),
+			client.OpGet(keys[i], client.WithCountOnly()))
 	}
 	for {
-		read, err := q.Client.Txn(ctx).
-			Then(client.OpGet(aside), client.OpGet(key, client.WithCountOnly())).Commit()
+		read, err := q.Client.Txn(ctx).Then(reads...).Commit()
 		if err != nil {
 			return err
 		}
-		found := rangeAt(read, 0).Kvs
-		if len(found) == 0 || !isAside(id, found[0]) {
-			return ErrNotAside
+		var unchanged []client.Cmp
+		var moves []client.Op
+		for i, id := range ids {
+			aside, found := q.AsidePrefix()+id, rangeAt(read, 2*i).Kvs
+			if len(found) == 0 || !isAside(id, found[0]) {
+				return ErrNotAside
+			}
+			if rangeAt(read, 2*i+1).Count > 0 {
+				return fmt.Errorf("the queue has another task with the ID %q: try again after it", id)
+			}
+			unchanged = append(unchanged,
+				client.Compare(client.ModRevision(aside), "=", found[0].ModRevision),
+				client.Compare(client.Version(keys[i]), "=", 0))
+			moves = append(moves, client.OpPut(keys[i], string(found[0].Value)),
+				client.OpDelete(aside), client.OpDelete(q.asideFailureKey(id)))
 		}
-		if rangeAt(read, 1).Count > 0 {
-			return fmt.Errorf("the queue has another task with the ID %q: try again after it", id)
-		}
-		moved, err := q.Client.Txn(ctx).
-			If(client.Compare(client.ModRevision(aside), "=", found[0].ModRevision),
-				client.Compare(client.Version(key), "=", 0)).
-			Then(client.OpPut(key, string(found[0].Value)), client.OpDelete(aside),
-				client.OpDelete(q.asideFailureKey(id))).Commit()
+		moved, err := q.Client.Txn(ctx).If(unchanged...).Then(moves...).Commit()
 		if err != nil || moved.Succeeded {
 			return err
 		}

@@ -161,3 +161,31 @@ func TestATaskIsSetAsideAndPutBack(t *testing.T) {
 		require.Equal(t, []any{taskID(0), "\xff", 1}, []any{task.ID, task.Value, task.Attempts})
 	})
 }
+
+func TestTasksArePutBackTogetherOrNotAtAll(t *testing.T) {
+	tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
+		ids := []string{taskID(0), taskID(1), taskID(2)}
+		for _, id := range ids {
+			s.put("mails.failed/"+id, "old")
+		}
+		require.ErrorIs(t, s.mails().RetryTogether(s.ctx, append(ids, taskID(3))), queue.ErrNotAside)
+		s.put("mails/"+ids[2], "another task")
+		require.ErrorContains(t, s.mails().RetryTogether(s.ctx, ids), "another task")
+		s.ok(s.k.Delete(s.ctx, "mails/"+ids[2]))
+		require.Zero(t, s.count("mails/"))
+
+		change := sync.OnceFunc(func() { s.put("mails.failed/"+ids[1], "corrected") })
+		q := s.interceptedMails(func(*pb.TxnRequest, *pb.TxnResponse) error {
+			change() // between the read and the move
+			return nil
+		})
+		require.NoError(t, q.RetryTogether(s.ctx, ids))
+		var values []string
+		for e, err := range q.List(s.ctx) {
+			require.NoError(t, err)
+			require.Equal(t, queue.Waiting, e.State)
+			values = append(values, e.Value)
+		}
+		require.Equal(t, []string{"old", "corrected", "old"}, values)
+	})
+}

@@ -5,11 +5,13 @@ package usecases
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"github.com/cairn-kv/cairn/test/process"
@@ -186,6 +188,38 @@ func TestATaskThatFailsTooOften(t *testing.T) {
 		"retry mails 1 --all", "work mails --attempts 0 -- true", "list"} {
 		s.fails(128, strings.Fields("queue "+line)...)
 	}
+}
+
+func TestManyTasksArePutBackInFewTransactions(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, noMishap)
+	ctx, id := testtime.Context(t), func(i int) string { return fmt.Sprintf("%019d", i) }
+	var before int64
+	for i := range 100 {
+		task := "small"
+		if i == 50 || i == 51 { // they fit into no request together
+			task = strings.Repeat("large", 200_000)
+		}
+		put, err := s.admin.Put(ctx, "mails.failed/"+id(i), task)
+		require.NoError(t, err)
+		before = put.Header.Revision
+	}
+
+	twice := s.fails(1, "queue", "retry", "mails", id(0), id(1), id(1), id(2))
+	require.Contains(t, twice, "Put back 2 tasks.")
+	require.Contains(t, twice, "task "+id(1)+": no such task is set aside")
+	require.Equal(t, "Put back 98 tasks.\n", s.output("queue", "retry", "mails", "--all"))
+
+	all, err := s.admin.Get(ctx, "mails", clientv3.WithPrefix())
+	require.NoError(t, err)
+	var moved []int64
+	for _, kv := range all.Kvs {
+		require.Equal(t, "mails/"+id(len(moved)), string(kv.Key))
+		moved = append(moved, kv.CreateRevision)
+	}
+	require.Len(t, moved, 100)
+	require.True(t, slices.IsSorted(moved), "a worker may take each one at once: %v", moved)
+	require.Less(t, moved[99]-before, int64(12))
 }
 
 func TestATaskThatKillsItsWorkers(t *testing.T) {

@@ -8,10 +8,6 @@ import (
 	"io"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/queue"
 	"github.com/cairn-kv/cairn/internal/base/textfile"
@@ -131,15 +127,12 @@ func addLines(ctx context.Context, a *frame.Session, q queue.Queue) error {
 func (l *lineAdder) add(ctx context.Context, batch []line) error {
 	for len(batch) > 0 {
 		firstKey, added, err := l.commit(ctx, batch)
-		tooLarge := errors.Is(err, rpctypes.ErrTooManyOps) ||
-			errors.Is(err, rpctypes.ErrRequestTooLarge) ||
-			status.Code(err) == codes.ResourceExhausted
 		switch first, last := batch[0].number, batch[len(batch)-1].number; {
 		case added:
 			l.added, l.nextLine = l.added+int64(len(batch)), last+1
 			return nil
 		case err == nil: // another producer has one of the IDs
-		case tooLarge && len(batch) > 1 && !client.RateLimited(err):
+		case isTooLarge(err) && len(batch) > 1:
 			if err := l.add(ctx, batch[:len(batch)/2]); err != nil {
 				return err
 			}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/queue"
@@ -65,4 +67,10 @@ func namingForeignKeys(ctx context.Context, a *frame.Session) context.Context {
 			a.Note("Further keys that are no tasks are left alone, too, and are not named.")
 		}
 	})
+}
+
+// isTooLarge reports whether a member has refused a transaction that may pass in two halves.
+func isTooLarge(err error) bool {
+	return errors.Is(err, rpctypes.ErrTooManyOps) || errors.Is(err, rpctypes.ErrRequestTooLarge) ||
+		(status.Code(err) == codes.ResourceExhausted && !client.RateLimited(err))
 }
