@@ -4,10 +4,12 @@ package secrets
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -15,6 +17,7 @@ import (
 	"filippo.io/age/armor"
 	"github.com/spf13/pflag"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
@@ -91,18 +94,30 @@ func trimLines(text []byte) (out []byte) {
 // owner may store them.
 func (id *Identity) Decrypt(kvs []*mvccpb.KeyValue) ([]*mvccpb.KeyValue, error) {
 	kvs = slices.Clone(kvs)
+	errs := make([]error, len(kvs))
+	var decrypting errgroup.Group // each secret has a key exchange of its own
+	decrypting.SetLimit(runtime.GOMAXPROCS(0))
 	for i, kv := range kvs {
-		if !IsEncrypted(kv.Value) {
-			continue
+		if IsEncrypted(kv.Value) {
+			decrypting.Go(func() error {
+				kvs[i], errs[i] = id.decryptKey(kv)
+				return errs[i]
+			})
 		}
-		plain, err := id.decrypt(kv.Value)
-		if err != nil {
-			return nil, fmt.Errorf("the key %q %w", kv.Key, err)
-		}
-		kvs[i] = &mvccpb.KeyValue{Key: kv.Key, Value: plain, Lease: kv.Lease, Version: kv.Version,
-			CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision}
+	}
+	if decrypting.Wait() != nil {
+		return nil, cmp.Or(errs...) // the first key, so that each try has the same message
 	}
 	return kvs, nil
+}
+
+func (id *Identity) decryptKey(kv *mvccpb.KeyValue) (*mvccpb.KeyValue, error) {
+	plain, err := id.decrypt(kv.Value)
+	if err != nil {
+		return nil, fmt.Errorf("the key %q %w", kv.Key, err)
+	}
+	return &mvccpb.KeyValue{Key: kv.Key, Value: plain, Lease: kv.Lease, Version: kv.Version,
+		CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision}, nil
 }
 
 func (id *Identity) decrypt(value []byte) (plain []byte, _ error) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -75,6 +76,27 @@ func TestEachFormOfASecretIsDecryptedOrRefused(t *testing.T) {
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "hunter2")
 	}
+}
+
+func TestManySecretsKeepTheirKeysAndTheFirstBadOneIsNamed(t *testing.T) {
+	key := newKey(t)
+	id, err := load(t, key.String())
+	require.NoError(t, err)
+	var kvs []*mvccpb.KeyValue
+	for i := range 20 {
+		sealed, _ := seal(t, key, strconv.Itoa(i))
+		kvs = append(kvs, &mvccpb.KeyValue{Key: []byte(strconv.Itoa(i)), Value: []byte(sealed)})
+	}
+	plain, err := id.Decrypt(kvs)
+	require.NoError(t, err)
+	for i, kv := range kvs {
+		require.Equal(t, [][]byte{kv.Key, kv.Key}, [][]byte{plain[i].Key, plain[i].Value})
+	}
+
+	forOthers, _ := seal(t, newKey(t), "its refusal takes longer than that of the next one")
+	kvs[7].Value, kvs[8].Value = []byte(forOthers), []byte(binaryHeader)
+	_, err = id.Decrypt(kvs)
+	require.ErrorContains(t, err, `the key "7" is not encrypted for this identity`)
 }
 
 func TestABadIdentityIsNotShown(t *testing.T) {
