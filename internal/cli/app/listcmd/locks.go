@@ -49,11 +49,13 @@ func listLocks(ctx context.Context, a *frame.Session, c *client.Client, prefix s
 	machines := machinesOf(page, runs)
 	hosts := renewingHosts(ctx, page, net.DefaultResolver.LookupAddr)
 	table := lockTable(machines, hosts)
-	encoded, err := groupsAsJSON(page, map[string]names{"machine": machines, "owner_host": hosts})
-	if err != nil {
-		return err
+	holders := frame.View{Simple: func(t *frame.Text) { table.print(t, page) }}
+	if a.WantsJSON() {
+		added := map[string]names{"machine": machines, "owner_host": hosts}
+		if holders.JSON, err = groupsAsJSON(page, added); err != nil {
+			return err
+		}
 	}
-	holders := frame.View{JSON: encoded, Simple: func(t *frame.Text) { table.print(t, page) }}
 	return printWithRuns(a, holders, len(page.Groups) > 0 || page.More, runs)
 }
 

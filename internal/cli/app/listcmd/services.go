@@ -38,19 +38,15 @@ func listServices(ctx context.Context, a *frame.Session, c *client.Client, prefi
 	}
 
 	listed := withoutDrained(page)
-	encoded, err := groupsAsJSON(listed, nil)
-	if err != nil {
-		return err
-	}
-	if len(report.Services) > 0 {
-		encoded["services"] = report.Services
-	}
-	if len(report.Problems) > 0 {
-		encoded["problems"] = report.Problems
-	}
-	err = a.Print(frame.View{JSON: encoded, Simple: func(t *frame.Text) {
+	view := frame.View{Simple: func(t *frame.Text) {
 		serviceTable(listed, report.Services).print(t, listed)
-	}})
+	}}
+	if a.WantsJSON() {
+		if view.JSON, err = servicesAsJSON(listed, report); err != nil {
+			return err
+		}
+	}
+	err = a.Print(view)
 
 	if !a.WantsJSON() {
 		noteUnlisted(a, report.Services)
@@ -59,6 +55,20 @@ func listServices(ctx context.Context, a *frame.Session, c *client.Client, prefi
 	noteMarks(a, report.Services)
 	noteProblems(a, report.Problems)
 	return err
+}
+
+func servicesAsJSON(listed *inspectpb.GroupsPage, report *overview.Report) (map[string]any, error) {
+	encoded, err := groupsAsJSON(listed, nil)
+	if err != nil {
+		return nil, err
+	}
+	if len(report.Services) > 0 {
+		encoded["services"] = report.Services
+	}
+	if len(report.Problems) > 0 {
+		encoded["problems"] = report.Problems
+	}
+	return encoded, nil
 }
 
 func hasIdleMark(g *inspectpb.Group) bool {
