@@ -18,9 +18,7 @@ import (
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
@@ -120,28 +118,10 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (changed bool, _
 		return false, status.Error(codes.ResourceExhausted,
 			"other changes of queues are running: try again")
 	}
-	if token := r.Header.Get("Authorization"); token != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameSwagger, token)
-	}
 	c := client.NewCtxClient(ctx)
-	conn := callerConn{rpc.Local{Server: h.server}, r.RemoteAddr}
+	conn := rpc.Deputy{Server: h.server, Request: r}
 	c.KV = client.NewKVFromKVClient(pb.NewKVClient(conn), nil)
 	return run(ctx, queue.Queue{Client: c, Name: string(q.Queue)}, q.ID)
-}
-
-// callerConn makes each call from the address of the sender of an HTTP request.
-type callerConn struct {
-	rpc.Local
-	address string
-}
-
-// Invoke implements grpc.ClientConnInterface.
-func (c callerConn) Invoke(
-	ctx context.Context, method string, request, response any, _ ...grpc.CallOption,
-) error {
-	caller := &rpc.Caller{Address: c.address, Interrupt: func() {}}
-	defer caller.End()
-	return c.Local.Invoke(rpc.WithCaller(ctx, caller), method, request, response)
 }
 
 // statusOf keeps the code, by which the console tells a refusal from an unknown outcome.

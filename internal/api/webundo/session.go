@@ -8,10 +8,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -34,9 +32,7 @@ var errTooLarge = status.Error(codes.ResourceExhausted,
 
 // callerConn calls the member in the name of the sender of an HTTP request.
 type callerConn struct {
-	server  *rpc.Server
-	address string
-	token   string
+	rpc.Deputy
 	mayRead int64 // bytes of responses
 }
 
@@ -47,26 +43,13 @@ func (c *callerConn) Invoke(
 	if c.mayRead < 0 {
 		return errTooLarge
 	}
-	if c.token != "" {
-		ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameSwagger, c.token)
-	}
 	for {
-		caller := &rpc.Caller{Address: c.address, MaxResponse: maxResponse, Interrupt: func() {}}
-		err := rpc.Local{Server: c.server}.Invoke(rpc.WithCaller(ctx, caller), method, request,
-			response)
-		caller.End()
+		err := c.Deputy.Invoke(ctx, method, request, response)
 		if !client.RateLimited(err) || clock.Sleep(ctx, ratePause) != nil {
 			c.mayRead -= int64(proto.Size(response.(proto.Message)))
 			return err
 		}
 	}
-}
-
-// NewStream implements grpc.ClientConnInterface.
-func (*callerConn) NewStream(
-	context.Context, *grpc.StreamDesc, string, ...grpc.CallOption,
-) (grpc.ClientStream, error) {
-	return nil, status.Error(codes.Unimplemented, "undo opens no stream")
 }
 
 // session is the member as the caller of one request sees it.
@@ -79,7 +62,8 @@ type session struct {
 
 // openSession fails for a caller who is not signed in.
 func openSession(ctx context.Context, server *rpc.Server, r *http.Request) (s *session, err error) {
-	conn := &callerConn{server, r.RemoteAddr, r.Header.Get("Authorization"), math.MaxInt64}
+	conn := &callerConn{rpc.Deputy{Server: server, Request: r, MaxResponse: maxResponse},
+		math.MaxInt64}
 	s = &session{conn: conn, client: client.NewCtxClient(ctx)}
 	s.client.KV = client.NewKVFromKVClient(pb.NewKVClient(conn), nil)
 	s.access, err = inspectpb.NewInspectClient(conn).Access(ctx, &inspectpb.AccessRequest{})
