@@ -126,7 +126,6 @@ func testReadBack(t *testing.T, h Harness) {
 
 func testRecord(t *testing.T, h Harness) {
 	e := h.Open(t)
-	remove := func(b engine.Batch) { b.Delete(engine.Key, []byte("a")) }
 	has := func(key, want string) {
 		v, ok, err := e.Record([]byte(key))
 		require.NoError(t, err)
@@ -136,11 +135,12 @@ func testRecord(t *testing.T, h Harness) {
 	commit(t, e, set(engine.Key, "b", "kept"), set(engine.Key, "c\x00", "longer"),
 		set(engine.Meta, "c", "other space"))
 	for _, value := range []string{"1", "2"} {
-		commit(t, e, set(engine.Key, "a", value))
-		has("a", value)
+		key := "a" + value // Record is only for keys that are set once
+		commit(t, e, set(engine.Key, key, value))
+		has(key, value)
 		require.NoError(t, e.Flush())
-		has("a", value)
-		commit(t, e, remove)
+		has(key, value)
+		commit(t, e, func(b engine.Batch) { b.Delete(engine.Key, []byte(key)) })
 		require.NoError(t, e.Flush())
 		has("b", "kept")
 		has("c", "")
