@@ -14,6 +14,9 @@ import (
 // ErrNotAside is returned by Retry if no task with the ID is set aside.
 var ErrNotAside = errors.New("no such task is set aside")
 
+// ErrIDInUse is returned by Retry while the queue has another task with the ID.
+var ErrIDInUse = errors.New("the queue has another task with the ID")
+
 // AsidePrefix is the prefix of the tasks that are set aside. SetAside, Retry and List need
 // permission for it.
 func (q Queue) AsidePrefix() string { return q.Name + keylayout.AsideInfix }
@@ -65,6 +68,9 @@ func (q Queue) Retry(ctx context.Context, id string) error {
 func (q Queue) RetryTogether(ctx context.Context, ids []string) error {
 	keys, reads, now := make([]string, len(ids)), []client.Op{}, time.Now()
 	for i, id := range ids {
+		if slices.Contains(ids[:i], id) {
+			return ErrNotAside // as for a second call of Retry
+		}
 		keys[i] = q.taskKey(id)
 		if !keylayout.IsTaskID(id) {
 			keys[i] = q.taskKey(keylayout.TaskID(now.Add(time.Duration(i))))
@@ -85,7 +91,7 @@ func (q Queue) RetryTogether(ctx context.Context, ids []string) error {
 				return ErrNotAside
 			}
 			if rangeAt(read, 2*i+1).Count > 0 {
-				return fmt.Errorf("the queue has another task with the ID %q: try again after it", id)
+				return fmt.Errorf("%w %q: try again after it", ErrIDInUse, id)
 			}
 			unchanged = append(unchanged,
 				client.Compare(client.ModRevision(aside), "=", found[0].ModRevision),

@@ -164,28 +164,33 @@ func TestATaskIsSetAsideAndPutBack(t *testing.T) {
 
 func TestTasksArePutBackTogetherOrNotAtAll(t *testing.T) {
 	tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
-		ids := []string{taskID(0), taskID(1), taskID(2)}
+		ids := []string{taskID(0), taskID(1), "order-17", "order-18"}
 		for _, id := range ids {
 			s.put("mails.failed/"+id, "old")
 		}
-		require.ErrorIs(t, s.mails().RetryTogether(s.ctx, append(ids, taskID(3))), queue.ErrNotAside)
-		s.put("mails/"+ids[2], "another task")
-		require.ErrorContains(t, s.mails().RetryTogether(s.ctx, ids), "another task")
-		s.ok(s.k.Delete(s.ctx, "mails/"+ids[2]))
+		s.put("mails.taken/set-aside/"+ids[1], "{}")
+		for _, last := range []string{taskID(3), ids[0], ids[2]} {
+			require.ErrorIs(t, s.mails().RetryTogether(s.ctx, append(ids[:3:3], last)),
+				queue.ErrNotAside)
+		}
+		retryBeside := func(key, value string) error {
+			change := sync.OnceFunc(func() { s.put(key, value) })
+			return s.interceptedMails(func(*pb.TxnRequest, *pb.TxnResponse) error {
+				change() // between the read and the move
+				return nil
+			}).RetryTogether(s.ctx, ids)
+		}
+		require.ErrorIs(t, retryBeside("mails/"+ids[1], "another task"), queue.ErrIDInUse)
+		s.ok(s.k.Delete(s.ctx, "mails/"+ids[1]))
 		require.Zero(t, s.count("mails/"))
 
-		change := sync.OnceFunc(func() { s.put("mails.failed/"+ids[1], "corrected") })
-		q := s.interceptedMails(func(*pb.TxnRequest, *pb.TxnResponse) error {
-			change() // between the read and the move
-			return nil
-		})
-		require.NoError(t, q.RetryTogether(s.ctx, ids))
+		require.NoError(t, retryBeside("mails.failed/"+ids[1], "corrected"))
 		var values []string
-		for e, err := range q.List(s.ctx) {
+		for e, err := range s.mails().List(s.ctx) {
 			require.NoError(t, err)
-			require.Equal(t, queue.Waiting, e.State)
 			values = append(values, e.Value)
 		}
-		require.Equal(t, []string{"old", "corrected", "old"}, values)
+		require.ElementsMatch(t, []string{"old", "corrected", "old", "old"}, values)
+		require.Zero(t, s.count("mails."))
 	})
 }

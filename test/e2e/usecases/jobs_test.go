@@ -88,6 +88,8 @@ func TestAShortJobRunsOnOneOfManyMachines(t *testing.T) {
 	session, err := concurrency.NewSession(s.admin)
 	require.NoError(t, err)
 	require.NoError(t, concurrency.NewMutex(session, "job").TryLock(testtime.Context(t)))
+	require.Contains(t, s.output("locks", "job/", "-w", "json"),
+		fmt.Sprintf(`"key":"job/%x"`, session.Lease()))
 	require.NoError(t, session.Close())
 	s.output(onceLine("cron/job", "--", "true")...)
 	s.output("lock", "cron", "--no-wait", "--", "true")
@@ -208,7 +210,14 @@ func TestManyTasksArePutBackInFewTransactions(t *testing.T) {
 	twice := s.fails(1, "queue", "retry", "mails", id(0), id(1), id(1), id(2))
 	require.Contains(t, twice, "Put back 2 tasks.")
 	require.Contains(t, twice, "task "+id(1)+": no such task is set aside")
-	require.Equal(t, "Put back 98 tasks.\n", s.output("queue", "retry", "mails", "--all"))
+	_, err := s.admin.Put(ctx, "mails/"+id(7), "another task")
+	require.NoError(t, err)
+	inUse := s.fails(1, "queue", "retry", "mails", "--all")
+	require.Contains(t, inUse, "Put back 5 tasks.")
+	require.Contains(t, inUse, "task "+id(7)+": the queue has another task")
+	_, err = s.admin.Delete(ctx, "mails/"+id(7))
+	require.NoError(t, err)
+	require.Equal(t, "Put back 93 tasks.\n", s.output("queue", "retry", "mails", "--all"))
 
 	all, err := s.admin.Get(ctx, "mails", clientv3.WithPrefix())
 	require.NoError(t, err)
@@ -219,7 +228,7 @@ func TestManyTasksArePutBackInFewTransactions(t *testing.T) {
 	}
 	require.Len(t, moved, 100)
 	require.True(t, slices.IsSorted(moved), "a worker may take each one at once: %v", moved)
-	require.Less(t, moved[99]-before, int64(12))
+	require.Less(t, moved[99]-before, int64(25))
 }
 
 func TestATaskThatKillsItsWorkers(t *testing.T) {

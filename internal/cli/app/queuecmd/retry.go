@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/queue"
@@ -41,48 +39,43 @@ queue, and its attempts begin again.`,
 // 128 operations.
 const retriesInBatch = 40
 
-// retrier is one call of "queue retry".
-type retrier struct {
-	*frame.Session
-	q     queue.Queue
-	all   bool
-	moved int64
-}
-
 // retry puts back the tasks with some IDs, or else all.
 func retry(ctx context.Context, a *frame.Session, q queue.Queue, ids []string) (err error) {
-	r := &retrier{Session: a, q: q, all: len(ids) == 0}
-	if r.all {
+	all := len(ids) == 0
+	if all {
 		if ids, err = idsAside(ctx, a, q); err != nil {
 			return err
 		}
 	}
-	defer func() { a.Say("Put back %s.", words.Counted(r.moved, "task")) }()
-	return r.putBack(ctx, ids, retriesInBatch)
+	return putBack(ctx, a, q, ids, all)
 }
 
-// putBack keeps the order, because a worker may take each task at once.
-func (r *retrier) putBack(ctx context.Context, ids []string, inBatch int) error {
-	for batch := range slices.Chunk(ids, inBatch) {
-		_, err := frame.Pace(ctx, r.Session, func(ctx context.Context) (struct{}, error) {
-			return struct{}{}, r.q.RetryTogether(ctx, batch)
+// putBack keeps the order, because a worker may take each task at once. Its batches begin small,
+// because the size of the tasks is unknown.
+func putBack(ctx context.Context, a *frame.Session, q queue.Queue, ids []string, all bool) error {
+	var moved int64
+	defer func() { a.Say("Put back %s.", words.Counted(moved, "task")) }()
+	for size := 1; len(ids) > 0; {
+		batch := ids[:min(size, len(ids))]
+		_, err := frame.Pace(ctx, a, func(ctx context.Context) (struct{}, error) {
+			return struct{}{}, q.RetryTogether(ctx, batch)
 		})
 		notAside, first := errors.Is(err, queue.ErrNotAside), words.Shown(batch[0])
 		switch {
 		case err == nil:
-			r.moved += int64(len(batch))
-		case len(batch) > 1 && (notAside || isTooLarge(err) ||
-			errors.Is(err, rpctypes.ErrDuplicateKey)): // the user has named a task twice
-			if err := r.putBack(ctx, batch, (len(batch)+1)/2); err != nil {
-				return err
-			}
+			moved += int64(len(batch))
+			ids, size = ids[len(batch):], min(2*size, retriesInBatch)
+		case len(batch) > 1 && (notAside || errors.Is(err, queue.ErrIDInUse) || isTooLarge(err)):
+			size = len(batch) / 2 // the first tasks may pass
 		case len(batch) > 1:
 			return fmt.Errorf("the tasks from %s on: %w", first, err)
 		case !notAside:
 			return fmt.Errorf("task %s: %w", first, err)
-		case !r.all: // otherwise somebody else was faster
+		case all:
+			ids = ids[1:] // somebody else was faster
+		default:
 			return fmt.Errorf("task %s: %w. To see the IDs, run: %s", first, err,
-				r.Command("queue list", []string{r.q.Name}, ""))
+				a.Command("queue list", []string{q.Name}, ""))
 		}
 	}
 	return nil
