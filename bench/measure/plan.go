@@ -93,7 +93,7 @@ func Full() Plan {
 	}
 }
 
-// Published is the plan of docs/performance.md. Its rows take about 40 minutes on two cores.
+// Published is the plan of docs/performance.md. Its rows take about an hour on two cores.
 func Published() Plan {
 	p := Full()
 	p.Warm, p.Run = 500*time.Millisecond, 1500*time.Millisecond

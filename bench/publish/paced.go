@@ -11,7 +11,7 @@ import (
 var pacedMetrics = []report.Metric{report.CPUPerSecond, report.Memory, report.Private,
 	report.PageCache, report.P99, report.RenewalP99}
 
-// curveMetrics are those of the sizes between and beyond the usual ones.
+// curveMetrics are those of the sizes between the usual ones.
 var curveMetrics = []report.Metric{report.CPUPerSecond, report.RenewalP99}
 
 var pacedRows = []row{
@@ -21,7 +21,6 @@ var pacedRows = []row{
 	show("paced: a registry of 1000 i", "a registry of 1,000 instances", curveMetrics...),
 	show("paced: a registry of 1500 i", "a registry of 1,500 instances", curveMetrics...),
 	show("paced: a registry of 2000 i", "a registry of 2,000 instances", pacedMetrics...),
-	show("paced: a registry of 5000 i", "a registry of 5,000 instances", curveMetrics...),
 	show("paced: Kubernetes with 100 n", "Kubernetes with 100 nodes", pacedMetrics[:5]...),
 	show("paced: Kubernetes with 2000 n", "Kubernetes with 2,000 nodes", pacedMetrics[:5]...),
 }

@@ -72,7 +72,6 @@ var chineseLabels = map[string]string{
 	"a registry of 500 instances":    "500 个实例的注册中心",
 	"a registry of 1,000 instances":  "1,000 个实例的注册中心",
 	"a registry of 1,500 instances":  "1,500 个实例的注册中心",
-	"a registry of 5,000 instances":  "5,000 个实例的注册中心",
 	"Kubernetes with 100 nodes":      "100 个节点的 Kubernetes",
 	"Kubernetes with 2,000 nodes":    "2,000 个节点的 Kubernetes",
 
