@@ -46,6 +46,14 @@ func (r diskRow) subject() report.Metric {
 	return report.Time
 }
 
+// onlyEtcdRefuses reports whether the median of etcd is the time of a failed call. A quick refusal
+// is no gain.
+func (r diskRow) onlyEtcdRefuses() bool {
+	etcd := r.Other.Sample
+	return r.Cairn.Sample[report.Failed] == 0 &&
+		etcd[report.Failed] > etcd[report.Throughput]*r.Seconds
+}
+
 // Result returns the figures of the row's subject.
 func (r diskRow) Result() string { return r.Pair(r.subject()) }
 

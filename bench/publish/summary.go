@@ -101,7 +101,7 @@ func (v *view) diskLines() (all []line) {
 		for _, m := range []report.Metric{report.P50, report.P99, report.Failed, r.subject()} {
 			etcd, hasEtcd := r.Other.Sample[m]
 			cairn, hasCairn := r.Cairn.Sample[m]
-			if hasEtcd && hasCairn {
+			if hasEtcd && hasCairn && (m != report.P50 || !r.onlyEtcdRefuses()) {
 				all = append(all, measuredOnce(diskLabel(r.Name), m, etcd, cairn))
 			}
 		}

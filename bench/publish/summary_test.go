@@ -63,7 +63,11 @@ func TestTheSummaryHasTheLossesOfSeparateRuns(t *testing.T) {
 	v := view{
 		Disks: diskRows{{report.DiskRow{Name: "poor: a backup",
 			Other: report.DiskResult{Sample: report.Sample{report.Time: 1, report.P99: 5}},
-			Cairn: report.DiskResult{Sample: report.Sample{report.Time: 2, report.P99: 1}}}}},
+			Cairn: report.DiskResult{Sample: report.Sample{report.Time: 2, report.P99: 1}}}},
+			{report.DiskRow{Name: "poor: quick refusals", Seconds: 15,
+				Other: report.DiskResult{Sample: report.Sample{report.P50: 1,
+					report.Failed: 100, report.Throughput: 5}},
+				Cairn: report.DiskResult{Sample: report.Sample{report.P50: 2}}}}},
 		Sick: report.SickRun{Rows: []report.SickRow{{Fault: "a cut",
 			Etcd:  report.SickSample{WatchSeconds: 0.002},
 			Cairn: report.SickSample{WatchSeconds: 0.011, LeasesLost: 1}}}},
