@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -26,6 +25,9 @@ const (
 	binaryHeader = "age-encryption.org/v"
 	// headSize covers the white space that age allows before the header of its text form.
 	headSize = 4096
+	// Each secret has a key exchange of its own. The number does not follow the cores, because a
+	// container with little memory often sees all cores of its machine.
+	parallelDecryptions = 4
 )
 
 // IsEncrypted reports whether a value is a file of age, binary or armored. It also finds one that
@@ -95,8 +97,8 @@ func trimLines(text []byte) (out []byte) {
 func (id *Identity) Decrypt(kvs []*mvccpb.KeyValue) ([]*mvccpb.KeyValue, error) {
 	kvs = slices.Clone(kvs)
 	errs := make([]error, len(kvs))
-	var decrypting errgroup.Group // each secret has a key exchange of its own
-	decrypting.SetLimit(runtime.GOMAXPROCS(0))
+	var decrypting errgroup.Group
+	decrypting.SetLimit(parallelDecryptions)
 	for i, kv := range kvs {
 		if IsEncrypted(kv.Value) {
 			decrypting.Go(func() error {
