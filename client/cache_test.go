@@ -107,12 +107,12 @@ func TestACacheKeepsTheLastGoodValue(t *testing.T) {
 		type settings struct{ Level string }
 		s, c := startInMemory(t, func(cfg *client.Config) { cfg.Log = new(logText).logger() })
 		var denied atomic.Bool
-		s.Hook = func(context.Context, string, any) error {
+		s.SetHook(func(context.Context, string, any) error {
 			if denied.Load() {
 				return rpctypes.ErrGRPCPermissionDenied
 			}
 			return nil
-		}
+		})
 		cache, err := client.Table[settings]{Client: c, Prefix: "t/"}.Cache(t.Context())
 		require.NoError(t, err)
 		defer func() { _ = cache.Close() }()

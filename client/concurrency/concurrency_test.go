@@ -190,7 +190,7 @@ func TestLockSurvivesCompactionWhileWaiting(t *testing.T) {
 // The server calls lost then.
 func lossy(s *fakekv.Server, lost func()) (lose func()) {
 	var next atomic.Bool
-	s.Hook = func(ctx context.Context, m string, req any) error {
+	s.SetHook(func(ctx context.Context, m string, req any) error {
 		if m != "KV/Txn" || !next.Swap(false) {
 			return nil
 		}
@@ -199,7 +199,7 @@ func lossy(s *fakekv.Server, lost func()) (lose func()) {
 		}
 		lost()
 		return status.Error(codes.Unavailable, "the connection broke")
-	}
+	})
 	return func() { next.Store(true) }
 }
 
@@ -340,13 +340,13 @@ func TestTryLockChecksItsOwnKey(t *testing.T) {
 	s, c := setup(t)
 	s.Set("a/data=1")
 	our := session(t, c)
-	s.Hook = func(ctx context.Context, method string, _ any) (err error) {
+	s.SetHook(func(ctx context.Context, method string, _ any) (err error) {
 		if method == "KV/Range" {
 			_, err = s.DeleteRange(ctx,
 				&pb.DeleteRangeRequest{Key: fmt.Appendf(nil, "a/%x", our.Lease())})
 		}
 		return err
-	}
+	})
 	require.Equal(t, concurrency.ErrSessionExpired,
 		concurrency.NewMutex(our, "a").TryLock(timeout(t)))
 }
@@ -356,14 +356,14 @@ func TestALateUnlockDoesNotFreeTheNextLock(t *testing.T) {
 	s, c := setup(t)
 	ctx, cancel := context.WithCancel(timeout(t))
 	var delayed atomic.Pointer[pb.TxnRequest]
-	s.Hook = func(_ context.Context, _ string, req any) error {
+	s.SetHook(func(_ context.Context, _ string, req any) error {
 		txn, ok := req.(*pb.TxnRequest)
 		if ok && txn.Success[0].GetRequestDeleteRange() != nil && delayed.CompareAndSwap(nil, txn) {
 			cancel()
 			return status.Error(codes.Unavailable, "the connection broke")
 		}
 		return nil
-	}
+	})
 	m := concurrency.NewMutex(session(t, c), "l")
 	require.NoError(t, m.Lock(timeout(t)))
 	require.Error(t, m.Unlock(ctx))

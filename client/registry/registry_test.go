@@ -43,12 +43,12 @@ func TestAMarkDrainsAnInstance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := fakekv.StartOn(t, memnet.Listen)
 		var denied atomic.Bool
-		s.Hook = func(_ context.Context, _ string, req any) error {
+		s.SetHook(func(_ context.Context, _ string, req any) error {
 			if q, ok := req.(*pb.RangeRequest); ok && denied.Load() && q.CountOnly {
 				return rpctypes.ErrGRPCPermissionDenied
 			}
 			return nil
-		}
+		})
 		c, err := client.New(client.Config{Endpoints: []string{s.Addr},
 			Log:         slog.New(slog.DiscardHandler),
 			DialOptions: []grpc.DialOption{grpc.WithContextDialer(memnet.Dial)}})

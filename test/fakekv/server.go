@@ -164,11 +164,19 @@ func (s *Server) note(ctx context.Context, full string, req any) error {
 	method := strings.TrimPrefix(full, prefix)
 	s.mu.Lock()
 	s.calls = append(s.calls, Call{method, req, md})
+	hook := s.Hook
 	s.mu.Unlock()
-	if s.Hook != nil {
-		return s.Hook(ctx, method, req)
+	if hook != nil {
+		return hook(ctx, method, req)
 	}
 	return nil
+}
+
+// SetHook sets Hook while calls may run, such as the renewals of a session.
+func (s *Server) SetHook(hook func(ctx context.Context, method string, req any) error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.Hook = hook
 }
 
 func (s *Server) unary(
