@@ -50,7 +50,12 @@ func TestTheWatchersOfAKeyAreAllThatOverlapIt(t *testing.T) {
 	}
 
 	m.AllowOnly("read config/shop/ --prefix")
-	ann := m.LoginAs("ann", "a")
+	ann, root := m.LoginAs("ann", "a"), m.LoginAs("root", "r")
+	testtime.Until(t, "the watches without a user end", func() bool {
+		return len(watchersOf(t, root, "config/shop/new")) == 0
+	})
+	<-root.Watch(t.Context(), "config/", client.WithPrefix(), client.WithCreatedNotify())
+	<-root.Watch(t.Context(), "a", client.WithRange("x"), client.WithCreatedNotify())
 	<-ann.Watch(t.Context(), "config/shop/new", client.WithCreatedNotify())
 	require.ElementsMatch(t, []string{"config/shop/..config/shop0 UNKNOWN client=false",
 		"config/shop/..config/shop0 UNKNOWN client=false", "config/shop/new.. UNKNOWN client=true"},
