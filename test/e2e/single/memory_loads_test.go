@@ -397,10 +397,11 @@ func (t *loadTable) pages() {
 		add(route, string(t.long[:60_000]), none, refused)
 	}
 	for _, route := range []string{"DELETE /v2/keys", "DELETE /v2/members", "PUT /v2/members",
-		"PUT /v2/auth/enable", "DELETE /v2/auth/enable", "POST " + access.CertificatePath,
-		"POST " + access.SignOutPath} {
+		"PUT /v2/auth/enable", "DELETE /v2/auth/enable", "POST " + access.CertificatePath} {
 		add(route, query, none, refused)
 	}
+	// All callers have one token, and the first of them ends it.
+	add("POST "+access.SignOutPath, query, none, outcome{may: "^401"})
 	add("GET /livez/", "serializable_read"+query, none, outcome{})
 	add("GET /readyz/", "linearizable_read"+query, none, outcome{})
 	add("GET /v2/stats/", "store", none, outcome{})
