@@ -234,14 +234,21 @@ CairnTasksSetAside() {
 	quiet
 }
 
+scrape_every() {
+	sed -i -E "s/(scrape_interval): .*/\1: $1/" "$dir/config/prometheus.yaml"
+	kill -HUP "${process[prometheus]}"
+}
+
 # More queues have a problem than the metrics have room for.
 CairnProgramsUnknown() {
+	scrape_every 10s # a scrape fails after its interval, and a busy machine needs seconds for these series
 	for i in {1..79}; do
 		jq -n --arg i "$i" '{success: [range(128) | {request_put: {key: ("many/\($i)-\(.).failed/1700000000000000000" | @base64)}}]}' |
 			curl -sf -o /dev/null "${client[m1]}/v3/kv/txn" -d @- || fail "txn"
 	done
 	fires
 	app del many/ --prefix >/dev/null
+	scrape_every 1s
 	quiet
 }
 
