@@ -93,13 +93,21 @@ func TestReadsHaveTheCostOfTheirWork(t *testing.T) {
 	}
 }
 
+// withOneSeat returns a server whose memory limit allows one long read, on any number of cores.
+// With more seats, a long read could pass the others within the share of its client.
+func withOneSeat(t *testing.T) *Server {
+	return newTestServer(t, withKeys(t), func(c *Config) { c.Memory = 64 << 20 })
+}
+
+func takeTheSeat(t *testing.T, s *Server) {
+	_, err := s.Processors().Enter(t.Context(), fair.Sender("noisy", ""), fair.Seat)
+	require.NoError(t, err)
+}
+
 func TestLongReadsWaitForAProcessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newTestServer(t, withKeys(t), nil)
-		for range max(runtime.GOMAXPROCS(0)-1, 1) {
-			_, err := s.Processors().Enter(t.Context(), fair.Sender("noisy", ""), fair.Seat)
-			require.NoError(t, err)
-		}
+		s := withOneSeat(t)
+		takeTheSeat(t, s)
 		kv := &kvServer{s.interceptor.service}
 		k, l := []byte("k"), []byte("l")
 		long := &pb.RangeRequest{Key: k, RangeEnd: l, Revision: 2, CountOnly: true}
@@ -163,17 +171,14 @@ func TestAUserTakesTurnsByName(t *testing.T) {
 
 func TestAStreamTakesATurnForEachChunk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newTestServer(t, withKeys(t), nil)
+		s := withOneSeat(t)
 		st := &queuedStream{codec: codec{s.interceptor.cfg.Metrics}, ctx: t.Context(),
 			queue:   make(chan queued),
 			request: &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")}}
 		ended := make(chan error)
 		go func() { ended <- (&kvServer{s.interceptor.service}).rangeStream(st) }()
 		synctest.Wait() // the client does not read the first chunk, and the stream has no seat
-		for range max(runtime.GOMAXPROCS(0)-1, 1) {
-			_, err := s.Processors().Enter(t.Context(), fair.Sender("", ""), fair.Seat)
-			require.NoError(t, err)
-		}
+		takeTheSeat(t, s)
 		require.Zero(t, s.Processors().Stats().Waited)
 		for {
 			select {
