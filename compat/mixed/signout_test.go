@@ -26,7 +26,7 @@ func (x *mix) signOut(token string, at int) {
 	require.Equal(x.t, http.StatusNoContent, response.StatusCode)
 }
 
-// etcd and the previous release do not know a sign-out, so the token stays valid there.
+// etcd does not know a sign-out, so the token stays valid there.
 func TestASignOutBesideEtcdAndThePreviousRelease(t *testing.T) {
 	t.Parallel()
 	path, err := release.Build(release.Previous)
@@ -52,6 +52,7 @@ func TestASignOutBesideEtcdAndThePreviousRelease(t *testing.T) {
 				x.accepts(i, 0)
 				x.holdsAsTheFirst(i)
 			}
+			x.refuses(ended, 1)
 
 			// An etcd writes the text of an entry that it refuses to its log.
 			log, err := os.ReadFile(x.members[2].LogFile())
@@ -65,6 +66,7 @@ func TestASignOutBesideEtcdAndThePreviousRelease(t *testing.T) {
 			check(t, x.members[0].Start(x.ctx()))
 			x.reconnect(0)
 			x.accepts(0, 0)
+			x.refuses(ended, 0)
 			x.holdsAsTheFirst(2)
 		})
 	}
