@@ -6,15 +6,17 @@ import (
 	"net/http"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	etcds "github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
-// awaitPeerPorts waits until all members refuse a stranger, or until none does.
-func awaitPeerPorts(t *testing.T, g *process.Group, refused bool) {
+// awaitPeerPorts waits until all members refuse a stranger.
+func awaitPeerPorts(t *testing.T, g *process.Group) {
 	t.Helper()
 	for _, m := range g.Members {
 		until(t, "the peer port of "+m.Name, func(context.Context) error {
@@ -23,7 +25,7 @@ func awaitPeerPorts(t *testing.T, g *process.Group, refused bool) {
 				return err
 			}
 			_ = resp.Body.Close()
-			if (resp.StatusCode == http.StatusUnauthorized) != refused {
+			if resp.StatusCode != http.StatusUnauthorized {
 				return fmt.Errorf("status %d", resp.StatusCode)
 			}
 			return nil
@@ -31,20 +33,20 @@ func awaitPeerPorts(t *testing.T, g *process.Group, refused bool) {
 	}
 }
 
-// The port closes without "upgrade finish", so the previous release must be able to come back.
-func TestThePeerPortClosesWithTheRollAndOpensForTheRollback(t *testing.T) {
+// Each release must accept the signatures and the stored keys of the other.
+func TestThePeerPortStaysClosedInARollAndARollback(t *testing.T) {
 	t.Parallel()
 	previous := previousRelease(t)
 	c := newCluster(t, previous, func(*process.Member) {})
 	for _, program := range []string{"", previous, ""} {
-		for i, m := range c.Members {
+		for _, m := range c.Members {
 			m.Stop()
 			m.Program = program
 			c.launch(m, "new")
 			c.awaitWhole(m)
 			c.lead(m)
 			c.writeEverywhere()
-			awaitPeerPorts(t, c.Group, program == "" && i == len(c.Members)-1)
+			awaitPeerPorts(t, c.Group)
 		}
 	}
 	c.finish(c.Group)
@@ -56,8 +58,10 @@ func TestTheDoctorFailsWhileThePeerPortBypassesUsers(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		g.Members = append(g.Members, process.NewMember(t, name, "--bcrypt-cost", "4"))
 	}
+	etcd, _, err := etcds.Build()
+	require.NoError(t, err)
 	current, old := g.Members[0], g.Members[1]
-	old.Program = previousRelease(t)
+	old.Program = etcd.Path
 	g.Start()
 	for _, command := range []string{"user add root:secret", "user grant-role root root",
 		"auth enable"} {
@@ -69,7 +73,8 @@ func TestTheDoctorFailsWhileThePeerPortBypassesUsers(t *testing.T) {
 	require.Error(t, err, "%s", out)
 	require.Contains(t, string(out), finding)
 
-	old.Stop()
+	old.Signal(syscall.SIGTERM)
+	old.AwaitEnd() // etcd ends by the signal, which Stop takes for a failure
 	old.Program = ""
 	old.Start()
 	until(t, "a content doctor", func(ctx context.Context) error {
