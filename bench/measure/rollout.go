@@ -14,13 +14,13 @@ import (
 	"github.com/cairn-kv/cairn/bench/report"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/clock"
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout/localcopy"
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout/source"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
-	"github.com/cairn-kv/cairn/internal/cli/app/supervise/service"
+	"github.com/cairn-kv/cairn/internal/programs/localcopy"
+	"github.com/cairn-kv/cairn/internal/programs/rollout"
+	"github.com/cairn-kv/cairn/internal/programs/roster"
+	"github.com/cairn-kv/cairn/internal/programs/service"
+	"github.com/cairn-kv/cairn/internal/programs/source"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
-	"github.com/cairn-kv/cairn/internal/wire/roster"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 // counterKey returns the key NAME.taken/attempts/ID, whose value is the number of deliveries

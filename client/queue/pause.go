@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
-	"github.com/cairn-kv/cairn/internal/wire/taskstate"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/taskstate"
 )
 
 func (q Queue) pauseKey() string { return keylayout.PauseKey(q.Name) }

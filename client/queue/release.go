@@ -10,7 +10,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/internal/ttl"
 	"github.com/cairn-kv/cairn/internal/base/clock"
-	"github.com/cairn-kv/cairn/internal/wire/taskstate"
+	"github.com/cairn-kv/cairn/internal/programs/taskstate"
 )
 
 const (

@@ -22,8 +22,8 @@ import (
 	"github.com/cairn-kv/cairn/client/internal/session"
 	"github.com/cairn-kv/cairn/client/naming/endpoints"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 var (

@@ -21,10 +21,10 @@ test("each cause that has a translation is one that cairn writes", () => {
 test("each state and step has a name", () => {
   const values = (folder, type) =>
     [...goSource(folder).matchAll(new RegExp(` ${type} = "(.+?)"`, "g"))].map((m) => m[1]);
-  assert.deepEqual(Object.keys(en.states), values("wire/overview", "State"));
-  assert.deepEqual(Object.keys(en.steps), values("wire/roster", "Step"));
+  assert.deepEqual(Object.keys(en.states), values("programs/overview", "State"));
+  assert.deepEqual(Object.keys(en.steps), values("programs/roster", "Step"));
   assert.deepEqual(Object.keys(en.because), values("api/programs", "Unknown"));
-  assert.deepEqual(Object.keys(en.taskStates).sort(), values("wire/taskstate", "State").sort());
+  assert.deepEqual(Object.keys(en.taskStates).sort(), values("programs/taskstate", "State").sort());
 });
 
 test("a cause within a cause is translated, and other words stay", () => {

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 // This file concludes from the changes of one revision who has made them. The history does not

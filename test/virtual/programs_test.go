@@ -9,8 +9,8 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 )
 
 const rulePrograms rule = "the view of the programs is that of the keys, or unknown"

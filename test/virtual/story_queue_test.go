@@ -12,7 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/queue"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 

@@ -17,8 +17,8 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 	"github.com/cairn-kv/cairn/internal/wire/retry"
 )
 

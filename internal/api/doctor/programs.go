@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
-	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
-	"github.com/cairn-kv/cairn/internal/wire/roster"
+	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
+	"github.com/cairn-kv/cairn/internal/programs/roster"
 )
 
 // problemFindings has the code of each kind of problem.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/wire/overview"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 )
 
 func failedJobs(names ...string) *overview.Report {

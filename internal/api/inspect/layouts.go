@@ -2,9 +2,9 @@ package inspect
 
 import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/programs"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 )
 
 // maxProgramSeries bounds the series that have the name of a service, a job or a queue.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/api/programs"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 )
 
 func TestTheBoundOfSeriesCutsTheHealthyOnesFirst(t *testing.T) {

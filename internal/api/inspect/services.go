@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 // mostNames bounds the search for drained instances. Their marks have no lease, so it has to look

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 // Keys do not tell which program has written them. This file learns more from the watchers of

@@ -3,7 +3,7 @@ package programs
 import (
 	"encoding/json"
 
-	"github.com/cairn-kv/cairn/internal/wire/overview"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 )
 
 // Cut returns the part of a report whose JSON fits into a number of bytes. Those with a problem get

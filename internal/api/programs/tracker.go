@@ -11,9 +11,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
 )
 
 const (

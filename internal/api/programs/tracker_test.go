@@ -8,15 +8,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
+	"github.com/cairn-kv/cairn/internal/programs/roster"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
-	"github.com/cairn-kv/cairn/internal/wire/roster"
 )
 
 var start = time.Date(2027, 1, 5, 10, 0, 0, 0, time.UTC)

@@ -3,9 +3,9 @@ package programs
 import (
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
 )
 
 // Visible returns the part of a report whose names have a prefix, and whose keys a user may read.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
 )
 
 func namesOf(r *overview.Report) (names []string) {

@@ -17,7 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// The simulation in internal/cli/app/rollout has the variants of these nights.
+// The simulation in internal/programs/rollout has the variants of these nights.
 
 // quickly is for instances without a caller.
 var quickly = []string{"--shutdown-delay", "0s"}

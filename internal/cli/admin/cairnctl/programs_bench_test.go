@@ -19,9 +19,9 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/cli/etcd/etcdctl"
-	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
-	"github.com/cairn-kv/cairn/internal/wire/roster"
+	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/roster"
 )
 
 // programKeys returns the puts of 5 instances and 100 tasks for each job, and of other keys.

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 // access is what the user of "cluster client" may do below one prefix.

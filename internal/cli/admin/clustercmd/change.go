@@ -18,7 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/admin/clusterdir"
 	"github.com/cairn-kv/cairn/internal/cli/etcd/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 // setupWithin is long enough for members that are just starting.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
-	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
+	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
 )
 
 // Last is the last run under a lock.

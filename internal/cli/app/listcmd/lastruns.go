@@ -8,7 +8,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/app/lastrun"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 )
 
 // findLastRuns returns the runs of "lock --once-per". A failure shall not hide the holders, so it

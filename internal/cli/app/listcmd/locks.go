@@ -14,7 +14,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 )
 
 const (

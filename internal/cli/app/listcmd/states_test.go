@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
-	"github.com/cairn-kv/cairn/internal/wire/overview"
-	"github.com/cairn-kv/cairn/internal/wire/roster"
+	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
+	"github.com/cairn-kv/cairn/internal/programs/roster"
 	"github.com/cairn-kv/cairn/test/clitest"
 )
 

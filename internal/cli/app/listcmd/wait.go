@@ -14,13 +14,13 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout/source"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/rollout"
+	"github.com/cairn-kv/cairn/internal/programs/roster"
+	"github.com/cairn-kv/cairn/internal/programs/source"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 	"github.com/cairn-kv/cairn/internal/wire/retry"
-	"github.com/cairn-kv/cairn/internal/wire/roster"
 )
 
 // doubtTimeout is how long a cause that often passes has to last before it ends the wait. An

@@ -14,7 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/app/lastrun"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
+	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
 )
 
 // recordWithin is the time that a holder gets to store its record. Until then, a caller does not

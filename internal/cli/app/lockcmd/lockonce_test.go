@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/wire/jobrecord"
+	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
 )
 
 func TestACallSaysThatDaylightSavingTimeHasCostItsRun(t *testing.T) {

@@ -13,11 +13,11 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
-	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 // folder is the target that has a file for each setting below a prefix.

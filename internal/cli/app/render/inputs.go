@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/render/confd"
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
+	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
-	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/durable"
 	"github.com/cairn-kv/cairn/internal/base/words"
-	"github.com/cairn-kv/cairn/internal/cli/app/loss"
 	"github.com/cairn-kv/cairn/internal/cli/app/render/confd"
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/programs/loss"
 )
 
 // templates is the target that has a file for each resource of a folder of confd.

@@ -13,8 +13,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/app/render"
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
-	"github.com/cairn-kv/cairn/internal/cli/app/supervise/service"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/service"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout/source"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/programs/rollout"
+	"github.com/cairn-kv/cairn/internal/programs/source"
 )
 
 // maxSettings bounds the variables of a prefix.

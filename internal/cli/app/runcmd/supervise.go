@@ -14,12 +14,12 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout"
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout/localcopy"
-	"github.com/cairn-kv/cairn/internal/cli/app/rollout/source"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
-	"github.com/cairn-kv/cairn/internal/cli/app/supervise/service"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/programs/localcopy"
+	"github.com/cairn-kv/cairn/internal/programs/rollout"
+	"github.com/cairn-kv/cairn/internal/programs/service"
+	"github.com/cairn-kv/cairn/internal/programs/source"
 )
 
 // supervise stays beside the program, to list it or to restart it.

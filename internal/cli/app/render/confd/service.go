@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 // Instance is an element of the result of the function service.

@@ -1,0 +1,200 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/registry"
+	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
+	"github.com/cairn-kv/cairn/internal/programs/rollout"
+	"github.com/cairn-kv/cairn/internal/programs/source"
+)
+
+// driver belongs to the goroutine of Run. Other goroutines reach it through its inbox.
+type driver struct {
+	Config
+	instance  *rollout.Instance
+	stopAsked <-chan struct{} // nil when the instance knows of it
+	exit      *rollout.Exit
+
+	ctx     context.Context // outlasts a stop, which needs the cluster
+	cancel  context.CancelFunc
+	inbox   chan func()
+	workers sync.WaitGroup
+	address atomic.Pointer[string]
+
+	// These are nil until the cluster has answered.
+	client  *client.Client
+	entry   *registry.Entry
+	records *records
+
+	announced bool
+	copy      copyKeeper
+	guarded   source.Source // for the first contact, and then for the follower of the settings
+
+	stop       chan struct{}
+	result     supervise.Result
+	checks     <-chan error
+	stopChecks func()
+}
+
+func newDriver(ctx context.Context, cfg Config) *driver {
+	d := &driver{Config: cfg, stopAsked: ctx.Done(), inbox: make(chan func()),
+		stopChecks: func() {}, guarded: cfg.Source}
+	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	d.copy = copyKeeper{file: cfg.Copy, say: d.say}
+	d.address.Store(new(""))
+	if cfg.Listing != nil {
+		_, address, _ := strings.Cut(cfg.Listing.Addr, "://")
+		d.address.Store(new(cmp.Or(address, cfg.Listing.Addr)))
+	}
+	return d
+}
+
+func (d *driver) close() {
+	d.stopChecks()
+	d.cancel()
+	d.workers.Wait()
+}
+
+func (d *driver) say(format string, args ...any) {
+	d.Say(*d.address.Load(), fmt.Sprintf(format, args...))
+}
+
+// post lets the goroutine of Run call a function.
+func (d *driver) post(do func()) {
+	select {
+	case d.inbox <- do:
+	case <-d.ctx.Done():
+	}
+}
+
+func (d *driver) tell(e rollout.Event) { d.post(func() { d.step(e) }) }
+
+// step tells of a stop first: a process manager may have sent its signal to the program, too.
+func (d *driver) step(e rollout.Event) {
+	select {
+	case <-d.stopAsked:
+		d.stopAsked = nil
+		d.step(rollout.StopAsked{})
+	default:
+	}
+	for _, action := range d.instance.Step(time.Now(), e) {
+		d.carryOut(action)
+	}
+}
+
+func (d *driver) carryOut(action rollout.Action) {
+	switch a := action.(type) {
+	case rollout.Start:
+		d.startProgram(a.Settings)
+	case rollout.Stop:
+		d.stopChecks()
+		close(d.stop)
+	case rollout.Announce:
+		d.announced = true
+		d.announce()
+	case rollout.Withdraw:
+		d.announced = false
+		d.withdraw()
+	case rollout.Write:
+		d.records.write(a)
+	case rollout.Recall:
+		d.workers.Go(func() { d.recall(a) })
+	case rollout.Save:
+		d.copy.save(a.Fallbacks)
+	case rollout.Say:
+		d.say("%s", a.Text)
+	case rollout.Exit:
+		d.exit = &a
+	}
+}
+
+func (d *driver) startProgram(settings *rollout.Settings) {
+	ctx, cancel := context.WithCancel(d.ctx)
+	d.checks = Check(d.check).repeat(ctx, cmp.Or(d.CheckPause, defaultCheckPause))
+	d.stopChecks = func() {
+		cancel()
+		d.checks = nil
+	}
+	if d.Program == nil {
+		return
+	}
+
+	stop := make(chan struct{})
+	d.stop = stop
+	d.workers.Go(func() {
+		result := d.Program(settings, stop, func() { d.tell(rollout.ProgramLeaving{}) })
+		d.post(func() {
+			d.stopChecks()
+			d.result = result
+			if result.Killed && d.stopAsked != nil { // after a stop, it is the command's result
+				d.say("the old program has ended: %s", result.Failure)
+			}
+			d.step(rollout.ProgramEnded{Failure: result.Failure})
+		})
+	})
+}
+
+// check asks this machine until the cluster has shown which of its addresses callers get.
+func (d *driver) check(ctx context.Context) error {
+	if d.Listing == nil {
+		return nil
+	}
+	address := *d.address.Load()
+	host, port, _ := net.SplitHostPort(address)
+	if listen, _ := netip.ParseAddr(host); host == "" || listen.IsUnspecified() {
+		address = net.JoinHostPort("localhost", port)
+	}
+	check, err := d.Listing.Check(address)
+	if err != nil {
+		return err
+	}
+	return check(ctx)
+}
+
+// announce is called again when the cluster has answered for the first time.
+func (d *driver) announce() {
+	if d.announced && d.entry != nil {
+		d.entry.Announce(func(err error) {
+			d.tell(rollout.Registered{Err: err, Drained: errors.Is(err, registry.ErrDrained)})
+		})
+	}
+}
+
+func (d *driver) withdraw() {
+	entry := d.entry
+	d.workers.Go(func() {
+		var err error
+		if entry != nil {
+			err = entry.Withdraw()
+		}
+		d.tell(rollout.Withdrawn{Err: err})
+	})
+}
+
+func (d *driver) recall(a rollout.Recall) {
+	found := make([]*rollout.Settings, len(a.Stamps))
+	for i, stamp := range a.Stamps {
+		if stamp == nil {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(d.ctx, d.CallTimeout)
+		var err error
+		found[i], err = d.Source.Recall(ctx, d.client, stamp, a.Newest)
+		cancel()
+		if err != nil && d.ctx.Err() == nil {
+			d.say("cannot read the earlier settings of revision %d: %v", stamp.Revision, err)
+		}
+	}
+	d.tell(rollout.Recalled{Settings: found})
+}
