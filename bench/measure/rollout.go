@@ -14,7 +14,6 @@ import (
 	"github.com/cairn-kv/cairn/bench/report"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/clock"
-	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/programs/localcopy"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
@@ -78,7 +77,7 @@ func withFleet(size int, work fleetWork) archiveWork {
 		}()
 		for i := range size {
 			group.Go(func() error {
-				_, err := service.Run(running, f.instance(a.dir, i))
+				err := service.Run(running, f.instance(a.dir, i))
 				return err
 			})
 			if err := f.awaitStarts(running, i+1); err != nil {
@@ -113,11 +112,11 @@ func (f *fleet) instance(dir string, i int) service.Config {
 			return client.New(client.Config{Endpoints: []string{f.Addr}, Context: ctx,
 				Log: slog.New(slog.DiscardHandler)})
 		},
-		Program: func(_ *rollout.Settings, stop <-chan struct{}, _ func()) supervise.Result {
+		Program: func(_ *rollout.Settings, stop <-chan struct{}, _ func()) service.Ending {
 			checks.Store(0)
 			f.starts.Add(1)
 			<-stop
-			return supervise.Result{}
+			return service.Ending{}
 		}}
 }
 

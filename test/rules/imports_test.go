@@ -25,7 +25,8 @@ var layers = strings.Fields(`docs deploy examples test cmd cairntest . internal/
 	internal/cli/app internal/cli/frame internal/server internal/lifecycle
 	internal/config internal/api internal/survey internal/undo internal/bulk internal/host
 	internal/archive internal/replica internal/peer internal/watch internal/datadir internal/state
-	internal/storage client internal/wire internal/base console api`)
+	internal/storage internal/programs client internal/programs/keylayout
+	internal/programs/taskstate internal/wire internal/base console api`)
 
 // never lists what a layer must not import, although it is below. A layer stands for its packages.
 var never = map[string]struct{ imports, why string }{
@@ -41,8 +42,10 @@ var never = map[string]struct{ imports, why string }{
 		"the transport is an interface, and the replica owns raft"},
 	"internal/replica": {impure + " internal/peer internal/watch internal/datadir " +
 		"internal/storage client", "the replica decides; its host has clock, disk and network"},
-	"internal/state":   {impure + " time client", "the same log gives the same state on each member"},
-	"internal/storage": {"client internal/wire", "storage does not know what its bytes mean"},
+	"internal/state": {impure + " time client internal/programs",
+		"the same log gives the same state on each member"},
+	"internal/storage": {"client internal/wire internal/programs internal/programs/keylayout",
+		"storage does not know what its bytes mean"},
 }
 
 const module = "github.com/cairn-kv/cairn"

@@ -14,7 +14,6 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/registry"
-	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/source"
 )
@@ -42,7 +41,6 @@ type driver struct {
 	guarded   source.Source // for the first contact, and then for the follower of the settings
 
 	stop       chan struct{}
-	result     supervise.Result
 	checks     <-chan error
 	stopChecks func()
 }
@@ -136,7 +134,6 @@ func (d *driver) startProgram(settings *rollout.Settings) {
 		result := d.Program(settings, stop, func() { d.tell(rollout.ProgramLeaving{}) })
 		d.post(func() {
 			d.stopChecks()
-			d.result = result
 			if result.Killed && d.stopAsked != nil { // after a stop, it is the command's result
 				d.say("the old program has ended: %s", result.Failure)
 			}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/programs/localcopy"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/source"
@@ -41,7 +40,13 @@ type Config struct {
 
 // Program runs until it ends, or until stop is closed. It may call ended before it returns, when it
 // cannot serve any more. settings is nil if it has none.
-type Program func(settings *rollout.Settings, stop <-chan struct{}, ended func()) supervise.Result
+type Program func(settings *rollout.Settings, stop <-chan struct{}, ended func()) Ending
+
+// Ending says how a Program has ended.
+type Ending struct {
+	Failure string // such as "exit status 7"; empty for the exit code 0
+	Killed  bool   // it has outlasted its time to stop
+}
 
 // Listing describes an instance of a service. See registry.Entry.
 type Listing struct {
@@ -57,11 +62,11 @@ type Listing struct {
 
 // Run returns when the program has ended for good, or after the end of ctx and an orderly stop. An
 // error says why no program has started.
-func Run(ctx context.Context, cfg Config) (supervise.Result, error) {
+func Run(ctx context.Context, cfg Config) error {
 	d := newDriver(ctx, cfg)
 	defer d.close()
 	if err := d.open(ctx); err != nil {
-		return supervise.Result{}, err
+		return err
 	}
 
 	touches := time.NewTicker(localcopy.TouchInterval)
@@ -90,5 +95,5 @@ func Run(ctx context.Context, cfg Config) (supervise.Result, error) {
 	if d.exit.Record != nil {
 		d.records.end(*d.exit.Record)
 	}
-	return d.result, d.exit.Refusal
+	return d.exit.Refusal
 }

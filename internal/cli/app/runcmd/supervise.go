@@ -37,16 +37,19 @@ func (o *options) supervise(a *frame.Session, cmd *cobra.Command) error {
 		}
 	}
 	cfg := o.instance(a, *cluster)
+	var result supervise.Result // of the last program
 	if len(o.program) > 0 {
-		cfg.Program = o.programOf(a, signals)
+		program := o.programOf(a, signals)
+		cfg.Program = func(s *rollout.Settings, stop <-chan struct{}, ended func()) service.Ending {
+			result = program(s, stop, ended)
+			return service.Ending{Failure: result.Failure, Killed: result.Killed}
+		}
 	} else {
 		_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // no program would tell systemd
 	}
 
-	var result supervise.Result
-	err = a.WithClient(cmd, nil, func(ctx context.Context, _ *client.Client) (err error) {
-		result, err = service.Run(ctx, cfg)
-		return err
+	err = a.WithClient(cmd, nil, func(ctx context.Context, _ *client.Client) error {
+		return service.Run(ctx, cfg)
 	})
 	switch {
 	case err != nil:
@@ -99,7 +102,9 @@ func userOf(cluster client.Config) string {
 	return fmt.Sprintf("%q %q %q", cluster.Username, name, cluster.Token)
 }
 
-func (o *options) programOf(a *frame.Session, signals *supervise.Signals) service.Program {
+func (o *options) programOf(
+	a *frame.Session, signals *supervise.Signals,
+) func(*rollout.Settings, <-chan struct{}, func()) supervise.Result {
 	var first sync.Once
 	return func(s *rollout.Settings, stop <-chan struct{}, ended func()) supervise.Result {
 		if s != nil {
