@@ -77,8 +77,7 @@ func withFleet(size int, work fleetWork) archiveWork {
 		}()
 		for i := range size {
 			group.Go(func() error {
-				err := service.Run(running, f.instance(a.dir, i))
-				return err
+				return service.Run(running, f.instance(a.dir, i))
 			})
 			if err := f.awaitStarts(running, i+1); err != nil {
 				return nil, err
