@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -100,29 +99,4 @@ func (o *options) instance(a *frame.Session, cluster client.Config) service.Conf
 func userOf(cluster client.Config) string {
 	name, _ := tlsfiles.ClientName(cluster.TLS) // Configure has read the certificate
 	return fmt.Sprintf("%q %q %q", cluster.Username, name, cluster.Token)
-}
-
-func (o *options) programOf(
-	a *frame.Session, signals *supervise.Signals,
-) func(*rollout.Settings, <-chan struct{}, func()) supervise.Result {
-	var first sync.Once
-	return func(s *rollout.Settings, stop <-chan struct{}, ended func()) supervise.Result {
-		if s != nil {
-			first.Do(func() { o.noteEmptyPrefixes(a, s) })
-			if err := o.writeFiles(a, s); err != nil {
-				return supervise.Result{Code: 1, Failure: o.notStarted(err).Error(),
-					NotStarted: true}
-			}
-		}
-		c := supervise.Command{Kind: supervise.Server, Args: o.program, Env: o.environOf(s),
-			Stdin: a.Stdin, PassesInput: true, Stdout: a.Stdout, Stderr: a.Stderr, Signals: signals,
-			Stop: stop, StopTimeout: o.stopTimeout, Ended: ended,
-			Shielded: o.service != ""} // it has to serve until it has left the list
-		started := time.Now()
-		result := c.Run()
-		if o.watch { // a signal to all processes of a unit is no failure of the settings
-			result = signals.Settle(result, started)
-		}
-		return result
-	}
 }
