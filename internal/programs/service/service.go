@@ -46,6 +46,9 @@ type Program func(settings *rollout.Settings, stop <-chan struct{}, ended func()
 type Ending struct {
 	Failure string // such as "exit status 7"; empty for the exit code 0
 	Killed  bool   // it has outlasted its time to stop
+	// Crashed says that it has failed by itself, whatever stop came with it. A process manager stops
+	// this process because the kernel has killed the program, or because it hangs.
+	Crashed bool
 }
 
 // Listing describes an instance of a service. See registry.Entry.

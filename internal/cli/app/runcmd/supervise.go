@@ -41,7 +41,8 @@ func (o *options) supervise(a *frame.Session, cmd *cobra.Command) error {
 		program := o.programOf(a, signals)
 		cfg.Program = func(s *rollout.Settings, stop <-chan struct{}, ended func()) service.Ending {
 			result = program(s, stop, ended)
-			return service.Ending{Failure: result.Failure, Killed: result.Killed}
+			return service.Ending{Failure: result.Failure, Killed: result.Killed,
+				Crashed: result.Crashed}
 		}
 	} else {
 		_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // no program would tell systemd

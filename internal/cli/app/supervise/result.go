@@ -26,6 +26,9 @@ type Result struct {
 	// Signaled says that the program has got a signal from cairn, or with cairn. It may have left
 	// its work undone, whatever its exit code is.
 	Signaled bool
+	// Crashed says that the program has failed by itself, whatever stop came with it: it has died of
+	// a signal that is no stop signal and that cairn has not sent, or systemd's watchdog has hit it.
+	Crashed bool
 	// Outside says that somebody else has signaled the supervisor, and so probably the program.
 	Outside bool
 	Killed  bool // a process has outlasted the stop timeout
