@@ -5,6 +5,8 @@ import (
 	"context"
 	"iter"
 
+	"google.golang.org/grpc/metadata"
+
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 	"github.com/cairn-kv/cairn/internal/wire/retry"
 )
@@ -12,7 +14,7 @@ import (
 // Follower is for the packages and commands of cairn: other programs cannot name its types. They
 // have Table.Follow, Table.FollowBatches and Table.Cache, which are made of it.
 func (c *Client) Follower(cfg follow.Config) *follow.Follower {
-	return follow.New(followSource{c, !cfg.ChangesOnly}, cfg)
+	return follow.New(followSource{c}, cfg)
 }
 
 // follow gives all keys with a prefix, and then their changes. It ends with its first error: ctx
@@ -32,10 +34,7 @@ func (c *Client) follow(ctx context.Context, prefix string) iter.Seq2[follow.Upd
 }
 
 // followSource calls c.KV and c.Watcher, which a program may have replaced, as for a namespace.
-type followSource struct {
-	c        *Client
-	verifies bool // the follower has values, which it compares with those of a new connection
-}
+type followSource struct{ c *Client }
 
 // bounds returns a range as the API wants it: there, the zero byte stands for no bound.
 func bounds(r follow.Range) (key string, end OpOption) {
@@ -51,7 +50,8 @@ func queryOptions(q follow.Query) []OpOption {
 
 func (s followSource) Count(ctx context.Context, q follow.Query) (follow.Count, error) {
 	key, end := bounds(q.Range)
-	opts := append(queryOptions(q), end)
+	var header metadata.MD
+	opts := append(queryOptions(q), end, func(op *Op) { op.historyHeader = &header })
 	if q.WrittenAfter == 0 {
 		opts = append(opts, WithCountOnly())
 	} else { // the count ignores the filter and the limit
@@ -62,8 +62,9 @@ func (s followSource) Count(ctx context.Context, q follow.Query) (follow.Count, 
 		return follow.Count{}, err
 	}
 	got := r.Get()
-	now := follow.Position{Cluster: got.Header.GetClusterId(), Revision: got.Header.GetRevision()}
-	return follow.Count{Keys: got.Count, Written: len(got.Kvs) > 0, Now: now}, nil
+	now := presentOf(got.Header, header)
+	return follow.Count{Keys: got.Count, Written: len(got.Kvs) > 0, Now: now.Position,
+		Forks: now.Forks}, nil
 }
 
 func (s followSource) List(ctx context.Context, q follow.Query) iter.Seq2[*KeyValue, error] {
@@ -78,7 +79,7 @@ func (s followSource) Watch(
 		// Progress lets a quiet watch resume after a compaction of other keys' history.
 		for resp := range s.c.Watch(ctx, key, end, WithRev(after.Revision+1), WithProgressNotify(),
 			func(op *Op) {
-				op.seen, op.reconnectNotify = history{after.Cluster, after.Revision}, s.verifies
+				op.seen, op.reconnectNotify = history{after.Cluster, after.Revision, after.History}, true
 			}) {
 			next := follow.Response{Events: resp.Events, Revision: resp.Header.GetRevision(),
 				Err: resp.Err(), Restored: resp.restored}

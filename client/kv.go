@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
@@ -103,7 +104,11 @@ func (k *kv) Do(ctx context.Context, op Op) (OpResponse, error) {
 			return r, rpctypes.ErrInvalidSortOption
 		}
 		var resp *pb.RangeResponse
-		if resp, err = k.remote.Range(ctx, op.rangeRequest(), k.opts...); err == nil {
+		opts := k.opts
+		if op.historyHeader != nil {
+			ctx, opts = askForHistory(ctx), append(slices.Clip(opts), grpc.Header(op.historyHeader))
+		}
+		if resp, err = k.remote.Range(ctx, op.rangeRequest(), opts...); err == nil {
 			r.get = (*GetResponse)(resp)
 			k.writes.saw(resp.Header)
 		}

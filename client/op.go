@@ -2,6 +2,7 @@ package client
 
 import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/metadata"
 )
 
 type opKind int
@@ -51,6 +52,8 @@ type Op struct {
 	elseOps         []Op
 	optsWithFromKey bool
 	optsWithPfx     bool
+
+	historyHeader *metadata.MD // if it is set, a range asks for the history, and stores the answer
 }
 
 func newOp(kind opKind, key string, opts []OpOption) Op {

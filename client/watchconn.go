@@ -23,6 +23,8 @@ type watchConn struct {
 	done   chan struct{}
 	asking sync.WaitGroup
 
+	header metadata.MD // of the stream. It is set before the first response is reported
+
 	// owned by run
 	open      bool
 	responded bool
@@ -90,7 +92,7 @@ func (ws *watchStream) serve(
 	streamCtx, endStream := context.WithCancel(ctx)
 	defer endStream()
 	streamCtx = metadata.AppendToOutgoingContext(streamCtx, refusal.HidesProgressKey, "true")
-	stream, err := ws.w.remote.Watch(streamCtx, ws.w.opts...)
+	stream, err := ws.w.remote.Watch(askForHistory(streamCtx), ws.w.opts...)
 	if err != nil {
 		return err
 	}
@@ -112,13 +114,16 @@ func (ws *watchStream) serve(
 	})
 	defer sender.Wait()
 	defer endStream()
-	for {
+	for first := true; ; first = false {
 		resp, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err != nil {
 			return err
+		}
+		if first {
+			c.header, _ = stream.Header() // without it, the history is unknown
 		}
 		if !ws.report(ctx, watchEvent{conn: c, resp: resp}) {
 			return nil

@@ -1,21 +1,38 @@
 package client
 
 import (
+	"context"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 	"github.com/cairn-kv/cairn/internal/wire/retry"
 )
 
 // A cluster that was restored from a backup may begin again at a lower revision than its clients
 // have seen. A watch that went on there would be silent until the new revisions have reached the
 // old ones, and its reader would keep old values. So the watch ends with ErrCompacted: the reader
-// has to read the keys again.
+// has to read the keys again. A cairn names its history, so the watch also notices a restore whose
+// revisions have passed the old ones.
+
+func askForHistory(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, follow.HistoryKey, follow.HistoryVersion)
+}
+
+// presentOf takes both headers of the response to a call with askForHistory.
+func presentOf(r *pb.ResponseHeader, md metadata.MD) (now follow.Present) {
+	now.Cluster, now.Revision = r.GetClusterId(), r.GetRevision()
+	now.History, now.Forks = follow.ParseHistoryHeader(md.Get(follow.HistoryKey))
+	return now
+}
 
 // history is what somebody has seen of a cluster.
 type history struct {
 	cluster uint64 // 0 if it is not known
 	rev     int64
+	id      string // empty if it is not known
 }
 
 // add takes the header of a response.
@@ -46,8 +63,14 @@ type doubt struct {
 func (ws *watchStream) compare(s *sub, r *pb.ResponseHeader) {
 	seen := s.seen
 	s.seen.add(r)
+	now := presentOf(r, ws.conn.header)
+	s.seen.id = now.History
+	forked := seen.id != "" && now.History != "" && seen.id != now.History
+	continued := now.Contains(follow.Position{History: seen.id, Revision: seen.rev}) == follow.Yes
 	switch {
-	case seen.isOther(r):
+	case seen.isOther(r), forked && !continued:
+		ws.restored(s, r)
+	case forked && s.op.reconnectNotify: // a follower has to learn the new history
 		ws.restored(s, r)
 	case seen.isGone(r) && ws.w.c.conn != nil:
 		ws.conn.doubts = append(ws.conn.doubts, doubt{s, seen})

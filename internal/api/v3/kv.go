@@ -69,6 +69,7 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	if err != nil {
 		return nil, err
 	}
+	tellHistory(ctx, v.History)
 	h := s.header(v.KV.Rev(), v.Term)
 	if reserved != nil {
 		return longRangeFrame(h, &res, reserved, read, s.pinnedViews.newest), nil

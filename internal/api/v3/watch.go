@@ -37,6 +37,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 	defer cancel()
 	access.CallOf(ctx).KeepLogin()
 	access.NoteWatchStream(ctx)
+	tellHistory(ctx, s.View().History)
 	out := &watchSender{st: st, metrics: s.cfg.Metrics, bundles: rpc.TakesBundles(st)}
 	interval := s.cfg.ProgressInterval
 	maxResponse, limit := int64(0), s.cfg.Memory

@@ -65,7 +65,7 @@ const (
 	// Deleted means that the follower has seen the deletion of the key, or the end of its lease.
 	Deleted
 	// Vanished means that a new list lacks the key. The cluster may have been restored, emptied or
-	// replaced. Or a compaction has hidden the deletion: a restore can look the same.
+	// replaced, or a compaction has hidden the deletion. Package loss tells which.
 	Vanished
 )
 
@@ -87,18 +87,6 @@ type Update struct {
 	Listed bool
 }
 
-// Position is a point in the history of a cluster.
-type Position struct {
-	Cluster  uint64 // 0 if it is not known
-	Revision int64
-}
-
-// IsGone reports whether the position of a linearizable read shows that p's history has ended.
-func (p Position) IsGone(now Position) bool {
-	otherCluster := p.Cluster != 0 && now.Cluster != 0 && p.Cluster != now.Cluster
-	return otherCluster || now.Revision < p.Revision
-}
-
 // state says what a Follower has to do next. A higher one includes the work of the lower ones.
 type state int
 
@@ -115,6 +103,7 @@ type Follower struct {
 	cfg    Config
 	parts  []*part
 	at     Position // of the copy; zero before the first list
+	forks  []Fork   // of the history of at
 	state  state
 	ready  chan struct{}
 
@@ -134,6 +123,9 @@ func New(source Source, cfg Config) *Follower {
 
 // Position returns that of the copy. It is zero before the first list.
 func (f *Follower) Position() Position { return f.at }
+
+// Present returns the position of the copy, with the forks of its history.
+func (f *Follower) Present() Present { return Present{f.at, f.forks} }
 
 // Keys returns the copy of one of the follower's ranges, in the order of the keys. Nobody changes
 // the result, so another goroutine may keep it.
@@ -271,16 +263,16 @@ func (f *Follower) fallBack(to state) {
 // error is rpctypes.ErrCompacted, that revision is gone: call Poll, and then Add again.
 func (f *Follower) Add(ctx context.Context, r Range) error {
 	if len(f.parts) == 0 { // no key depends on the old revision
-		f.at, f.state, f.target = Position{}, watching, 0
+		f.at, f.forks, f.state, f.target = Position{}, nil, watching, 0
 	}
 	if f.state >= outdated {
 		return rpctypes.ErrCompacted
 	}
-	p, at, err := f.read(ctx, r, f.at, nil)
+	p, at, err := f.read(ctx, r, f.Present(), nil)
 	if err != nil {
 		return err
 	}
-	f.parts, f.at = append(f.parts, p), at
+	f.parts, f.at, f.forks = append(f.parts, p), at.Position, at.Forks
 	f.wake()
 	return nil
 }

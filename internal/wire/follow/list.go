@@ -14,12 +14,12 @@ import (
 // list reads all ranges at the current revision, and gives what is different. After an error, the
 // copy is as before.
 func (f *Follower) list(ctx context.Context, emit func(Update) error, inPages bool) error {
-	var at Position
+	var at Present
 	var puts []Change
 	fresh := make([]*part, len(f.parts))
 	for i, old := range f.parts {
 		each := func(kv *mvccpb.KeyValue) error {
-			if old.known[string(kv.Key)].revision == kv.ModRevision && f.state != restored {
+			if old.known[string(kv.Key)] == stampOf(kv) && f.state != restored {
 				return nil
 			}
 			puts = append(puts, Change{Put, kv})
@@ -43,7 +43,7 @@ func (f *Follower) list(ctx context.Context, emit func(Update) error, inPages bo
 	for i, old := range f.parts {
 		changes = append(changes, vanished(old, fresh[i], at.Revision)...)
 	}
-	f.parts, f.at, f.state = fresh, at, watching
+	f.parts, f.at, f.forks, f.state = fresh, at.Position, at.Forks, watching
 	f.wake() // the next step starts the watches
 	return emit(Update{Changes: append(changes, puts...), Revision: at.Revision, Listed: true})
 }
@@ -65,8 +65,8 @@ func vanished(old, fresh *part, revision int64) (changes []Change) {
 
 // read makes the copy of a range at a position. If that is zero, it takes the current one.
 func (f *Follower) read(
-	ctx context.Context, r Range, at Position, each func(*mvccpb.KeyValue) error,
-) (*part, Position, error) {
+	ctx context.Context, r Range, at Present, each func(*mvccpb.KeyValue) error,
+) (*part, Present, error) {
 	q := Query{Range: r, Revision: at.Revision,
 		Serializable: f.cfg.Serializable && f.at.Revision == 0 && at.Revision == 0}
 	count, err := f.source.Count(ctx, q)
@@ -76,8 +76,8 @@ func (f *Follower) read(
 	case at.IsGone(count.Now):
 		return nil, at, f.judgeRead(rpctypes.ErrFutureRev)
 	case at.Revision == 0:
-		at, q.Revision = count.Now, count.Now.Revision
-		if f.at.IsGone(at) {
+		at, q.Revision = Present{count.Now, count.Forks}, count.Now.Revision
+		if f.at.IsGone(at.Position) {
 			f.fallBack(restored)
 		}
 	}
@@ -131,10 +131,13 @@ func (f *Follower) resume(ctx context.Context) error {
 	if err == nil && f.at.IsGone(count.Now) {
 		err = rpctypes.ErrFutureRev
 	}
-	if err == nil && !f.cfg.ChangesOnly {
+	// The keys of a user with a copy of its own may be many, so it relies on the ID of the history.
+	sameHistory := f.at.History != "" && f.at.History == count.Now.History
+	if err == nil && !(sameHistory && f.cfg.ChangesOnly) {
 		err = f.verify(ctx)
 	}
 	if err == nil {
+		f.at.History, f.forks = count.Now.History, count.Forks // only some members may tell it
 		f.state, f.target = watching, count.Now.Revision
 		return nil
 	}
@@ -144,11 +147,12 @@ func (f *Follower) resume(ctx context.Context) error {
 	return err
 }
 
-// verify compares the copy with the cluster at the same revision. An emptied cluster may have its
-// old ID, and may have passed that revision again: then only its keys show another history.
+// verify compares the copy with the cluster at the same revision. An emptied etcd, or a cluster
+// that runs on an older copy of its files, has its old IDs. It may have passed that revision again:
+// then only its keys show another history.
 func (f *Follower) verify(ctx context.Context) error {
 	for _, p := range f.parts {
-		now, _, err := f.read(ctx, p.Range, f.at, nil)
+		now, _, err := f.read(ctx, p.Range, f.Present(), nil)
 		_, tooLarge := errors.AsType[*TooLargeError](err)
 		if tooLarge || (err == nil && !p.equal(now)) {
 			return rpctypes.ErrFutureRev

@@ -1,7 +1,7 @@
 package follow
 
 import (
-	"bytes"
+	"hash/maphash"
 	"maps"
 	"slices"
 
@@ -12,11 +12,16 @@ import (
 type stamp struct {
 	revision int64 // of the last write
 	bytes    int64
+	sum      uint64 // of the value and the lease. Another history may repeat the revision
 }
 
+var stampSeed = maphash.MakeSeed()
+
 func stampOf(kv *mvccpb.KeyValue) stamp {
-	return stamp{kv.ModRevision, int64(len(kv.Key) + len(kv.Value))}
+	return stamp{kv.ModRevision, sizeOf(kv), maphash.Bytes(stampSeed, kv.Value) ^ uint64(kv.Lease)}
 }
+
+func sizeOf(kv *mvccpb.KeyValue) int64 { return int64(len(kv.Key) + len(kv.Value)) }
 
 // part is the copy of one range.
 type part struct {
@@ -44,7 +49,7 @@ func (p *part) sizeAfter(cfg Config, changes []Change) (keys, bytes int64) {
 			keys, bytes = keys-1, bytes-old.bytes
 		}
 		if cfg.keeps(c) {
-			keys, bytes = keys+1, bytes+stampOf(c.KV).bytes
+			keys, bytes = keys+1, bytes+sizeOf(c.KV)
 		}
 	}
 	return keys, bytes
@@ -63,13 +68,8 @@ func (p *part) totalAfter(changes []Change) int64 {
 	return total
 }
 
-// equal takes a part that has its values.
 func (p *part) equal(other *part) bool {
-	return p.total == other.total &&
-		slices.EqualFunc(p.sorted(), other.sorted(), func(a, b *mvccpb.KeyValue) bool {
-			return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) &&
-				a.ModRevision == b.ModRevision && a.Lease == b.Lease
-		})
+	return p.total == other.total && maps.Equal(p.known, other.known)
 }
 
 func (p *part) apply(c Change, keepValue bool) {

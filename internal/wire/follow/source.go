@@ -34,6 +34,7 @@ type Count struct {
 	Keys    int64
 	Written bool     // see Query.WrittenAfter
 	Now     Position // of the cluster, whatever revision was read
+	Forks   []Fork   // of the history of Now
 }
 
 // Response is one step of a watch.

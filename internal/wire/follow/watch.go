@@ -99,7 +99,7 @@ func (f *Follower) receive(w *watch) {
 	}
 }
 
-func bytesOf(c Change) int64 { return stampOf(c.KV).bytes + bytesOfAChange }
+func bytesOf(c Change) int64 { return sizeOf(c.KV) + bytesOfAChange }
 
 // chooseTarget returns the revision of the newest change that waits. Without one, it returns the
 // revision that all watches have reached, or 0 if there is nothing to tell.
