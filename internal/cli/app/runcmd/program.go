@@ -24,7 +24,9 @@ func (o *options) programOf(
 		c := supervise.Command{Kind: supervise.Server, Args: o.program, Env: o.environOf(s),
 			Stdin: a.Stdin, PassesInput: true, Stdout: a.Stdout, Stderr: a.Stderr, Signals: signals,
 			Stop: stop, StopTimeout: o.stopTimeout, Ended: ended,
-			Shielded: o.service != ""} // it has to serve until it has left the list
+			// A service has to serve until it has left the list. And a script that ends its children
+			// with "kill 0" must not turn a restart into a stop.
+			Shielded: true}
 		started := time.Now()
 		result := c.Run()
 		if o.watch { // a signal to all processes of a unit is no failure of the settings

@@ -21,6 +21,11 @@
 //
 // A check or a reload of "render" is a hook, which is no program to supervise: see RunHook.
 //
+// # systemd
+//
+// While no program runs, cairn answers the watchdog, and a caller that waits says that the unit is
+// ready. The watchdog's signal is a stop, and the program has failed. See unit.
+//
 // # Processes
 //
 // A keeper starts the program, sends the signals and waits for the last process.

@@ -19,7 +19,14 @@ func HideCredentials(environ []string) []string {
 	if len(rest) < len(environ) && ownsProcess {
 		hideMemory()
 	}
-	return rest
+	return without(rest, lentVariable)
+}
+
+func credentialsIn(environ []string) []string {
+	return slices.DeleteFunc(slices.Clone(environ), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return !slices.Contains(credentials, name)
+	})
 }
 
 func without(environ []string, names ...string) []string {

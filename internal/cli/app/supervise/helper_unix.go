@@ -42,6 +42,9 @@ func runSupervisor() {
 		if o.Start == nil {
 			continue // it was meant for a program that has ended
 		}
+		if len(credentialsIn(asStrings(o.Start.Env))) > 0 {
+			hideMemory() // they may be for a command that keeps them from its own program
+		}
 		k := &keeper{program: *o.Start, stdout: os.Stdout, stderr: os.Stderr,
 			firstHasEnded: func() { _ = send(report{Early: true}) }}
 		r := report{Began: systemClock()}

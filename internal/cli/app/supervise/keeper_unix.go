@@ -33,6 +33,7 @@ type program struct {
 	Terminal    bool // it reads from the terminal
 	Shielded    bool
 	Sockets     bool // see hasSockets
+	IgnoresPipe bool // see ignorePipe
 	StopTimeout time.Duration
 	Lease       deadlines
 }
@@ -73,7 +74,8 @@ type keeper struct {
 	family   *family
 	stopping bool // no process may stay, not even a daemon
 	killed   bool
-	told     bool // the user knows why the program has not ended
+	told     bool                    // the user knows why the program has not ended
+	sent     map[syscall.Signal]bool // to the first process
 	result   Result
 }
 
@@ -86,6 +88,10 @@ func (k *keeper) start(input *os.File) error {
 		}
 	}
 	k.facts, k.family = facts{lease: k.Lease, stop: noStop}, newFamily()
+	k.sent = map[syscall.Signal]bool{}
+	if k.IgnoresPipe {
+		ignorePipe()
+	}
 	err := execute(string(k.Path), asStrings(k.Args), func(path string, args []string) (err error) {
 		cmd := &exec.Cmd{Path: path, Args: args, Env: asStrings(k.Env), Stdout: k.stdout,
 			Stderr: k.stderr, SysProcAttr: cmp.Or(child.DieWithParent(), &unix.SysProcAttr{})}
@@ -94,7 +100,7 @@ func (k *keeper) start(input *os.File) error {
 			cmd.Stdin = input
 		}
 		if k.Sockets {
-			if err := throughLauncher(cmd); err != nil {
+			if err := throughLauncher(cmd, k.IgnoresPipe); err != nil {
 				return err
 			}
 		}
@@ -144,6 +150,7 @@ func (k *keeper) obey(o order) {
 	case o.Pass != 0 && !k.facts.firstEnded:
 		// A new size of the window cuts no work short.
 		k.result.Signaled = k.result.Signaled || o.Pass != unix.SIGWINCH
+		k.sent[o.Pass] = true
 		_ = unix.Kill(k.pid, o.Pass) // it may have ended
 	}
 }
@@ -167,6 +174,8 @@ func (k *keeper) stopNow() {
 
 func (k *keeper) firstEnded(status syscall.WaitStatus) {
 	k.facts.firstEnded, k.endedAt, k.result = true, systemClock(), k.result.ended(status)
+	k.result.Crashed = status.Signaled() && !k.sent[status.Signal()] &&
+		!comesWithAStop(status.Signal())
 	delete(k.family.members, k.pid)
 	if k.Kind == Server {
 		k.firstHasEnded()
@@ -231,6 +240,7 @@ func (k *keeper) take(next action) {
 		k.family.signal(unix.SIGCONT)
 	case killForTimeout, killForLease:
 		k.killed = k.killed || next == killForTimeout
+		k.sent[unix.SIGKILL] = true
 		k.family.signal(unix.SIGKILL)
 	case wait:
 	}
@@ -241,6 +251,7 @@ func (k *keeper) signalFirst(sig syscall.Signal, withGroup bool) {
 	if withGroup {
 		target = -k.pid
 	}
+	k.sent[sig] = true
 	_ = unix.Kill(target, sig)    // it may have ended
 	k.family.signal(unix.SIGCONT) // a suspended process could not stop
 }

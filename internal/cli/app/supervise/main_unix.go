@@ -38,7 +38,7 @@ func runHelper() {
 // endBy ends this process by the signal that has ended its program. A shell shows both as 128 plus
 // the number. But systemd takes the signal for a clean stop, and that exit code for a failure.
 func endBy(sig syscall.Signal) {
-	if sig == syscall.SIGQUIT || os.Getpid() == 1 {
+	if sig == syscall.SIGQUIT || sig == syscall.SIGABRT || os.Getpid() == 1 {
 		return // Go would print its goroutines, and process 1 cannot end by its own signal
 	}
 	signal.Reset(sig)

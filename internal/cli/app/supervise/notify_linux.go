@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,7 +20,7 @@ const (
 )
 
 // relayNotifications returns the variables for the program.
-func relayNotifications(environ []string) (_ []string, end func(), _ error) {
+func relayNotifications(environ []string, u *unit) (_ []string, end func(), _ error) {
 	manager := valueOf(environ, "NOTIFY_SOCKET")
 	if !strings.HasPrefix(manager, "/") && !strings.HasPrefix(manager, "@") {
 		return environ, func() {}, nil
@@ -34,14 +35,18 @@ func relayNotifications(environ []string) (_ []string, end func(), _ error) {
 		// Without it, no message names its sender, and none is passed on.
 		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_PASSCRED, 1)
 	})
-	go relay(conn, &net.UnixAddr{Name: manager, Net: own.Net})
+	var relaying sync.WaitGroup // no message may pass for one of the next program
+	relaying.Go(func() { relay(conn, &net.UnixAddr{Name: manager, Net: own.Net}, u) })
 	// Without WATCHDOG_PID, which names cairn, the program feeds the watchdog.
 	environ = append(without(environ, "WATCHDOG_PID"), "NOTIFY_SOCKET="+own.Name)
-	return environ, func() { _ = conn.Close() }, nil
+	return environ, func() {
+		_ = conn.Close()
+		relaying.Wait()
+	}, nil
 }
 
 // relay returns when conn is closed.
-func relay(conn *net.UnixConn, manager *net.UnixAddr) {
+func relay(conn *net.UnixConn, manager *net.UnixAddr, u *unit) {
 	message := make([]byte, maxNotification)
 	control := make([]byte, unix.CmsgSpace(unix.SizeofUcred)+unix.CmsgSpace(4*maxDescriptors))
 	for {
@@ -50,7 +55,12 @@ func relay(conn *net.UnixConn, manager *net.UnixAddr) {
 			return
 		}
 		sender, descriptors := parseControl(control[:controlBytes])
-		if text := forManager(string(message[:n])); text != "" && mayNotify(sender) {
+		text := ""
+		if mayNotify(sender) {
+			u.observe(string(message[:n]))
+			text = forManager(string(message[:n]))
+		}
+		if text != "" {
 			var rights []byte
 			if len(descriptors) > 0 {
 				rights = unix.UnixRights(descriptors...)

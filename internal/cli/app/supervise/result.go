@@ -1,6 +1,7 @@
 package supervise
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,8 +27,9 @@ type Result struct {
 	// Signaled says that the program has got a signal from cairn, or with cairn. It may have left
 	// its work undone, whatever its exit code is.
 	Signaled bool
-	// Crashed says that the program has failed by itself, whatever stop came with it: it has died of
-	// a signal that is no stop signal and that cairn has not sent, or systemd's watchdog has hit it.
+	// Crashed says that the program has failed by itself, whatever stop came with it. It has died
+	// of a signal that is no stop signal and that cairn has not sent. Or systemd stops the unit for
+	// its watchdog, or for a kill for memory. Failure is not empty then.
 	Crashed bool
 	// Outside says that somebody else has signaled the supervisor, and so probably the program.
 	Outside bool
@@ -72,6 +74,23 @@ func (r Result) ended(status syscall.WaitStatus) Result {
 		r.Code = status.ExitStatus()
 		r.Failure = fmt.Sprint("exit status ", r.Code)
 	}
+	return r
+}
+
+// comesWithAStop has the stop signals, and SIGPIPE: a stop can end the reader of the output first.
+func comesWithAStop(sig syscall.Signal) bool {
+	return isStop(sig) || sig == syscall.SIGHUP || sig == syscall.SIGPIPE
+}
+
+// judged adds why systemd stops the unit. No exit code makes that a success.
+func (r Result) judged(v verdict) Result {
+	if v == noVerdict || r.NotStarted {
+		return r
+	}
+	if r.Failure != "" {
+		v += verdict(" (" + r.Failure + ")")
+	}
+	r.Crashed, r.Code, r.Failure = true, cmp.Or(r.Code, 1), string(v)
 	return r
 }
 

@@ -41,7 +41,7 @@ func (*Supervisor) Close() {}
 // Run returns when the program has ended.
 func (c *Command) Run() Result {
 	cmd := exec.Command(c.Args[0], c.Args[1:]...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = c.Env, c.Stdout, c.Stderr
+	cmd.Env, cmd.Stdout, cmd.Stderr = environFor(c.Args, c.Env, os.Environ()), c.Stdout, c.Stderr
 	if c.PassesInput {
 		cmd.Stdin = c.Stdin
 	}

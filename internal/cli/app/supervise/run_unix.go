@@ -5,7 +5,9 @@ package supervise
 import (
 	"cmp"
 	"errors"
+	"os"
 	"runtime"
+	"sync"
 	"syscall"
 	"time"
 
@@ -23,26 +25,31 @@ func (c *Command) Run() Result {
 	if err != nil {
 		return NotStarted(err)
 	}
-	environ, endRelay, err := relayNotifications(c.Env)
+	u, began := c.Signals.ofUnit(), time.Now()
+	environ, endRelay, err := relayNotifications(environFor(c.Args, c.Env, os.Environ()), u)
 	if err != nil {
 		return NotStarted(err)
 	}
+	u.programStarts(c.Kind)
+	defer u.programHasEnded()
 	defer endRelay()
 
-	inCaller := c.Lease == nil && runtime.GOOS == "linux"
 	p := program{Kind: c.Kind, Path: []byte(path), Args: asBytes(c.Args), Env: asBytes(environ),
 		Terminal: isOwnTerminal(c.Stdin), Sockets: hasSockets(environ),
-		// tieGroup needs a process group, which costs nothing if there is no terminal to share.
-		Shielded:    c.Shielded || (inCaller && !hasTerminal()),
+		IgnoresPipe: isMainProcess(),
+		// The shield costs nothing if there is no terminal to share.
+		Shielded:    c.Shielded || !hasTerminal(),
 		StopTimeout: cmp.Or(c.StopTimeout, DefaultStopTimeout), Lease: c.deadlines()}
 	orders, ended := make(chan order), make(chan struct{})
+	var ordering sync.WaitGroup // a late stop must not count for the next program
+	defer ordering.Wait()
 	defer close(ended)
 	passed, repeated := c.Signals.forNewProgram()
-	go c.giveOrders(p.Shielded, passed, repeated, orders, ended)
-	if inCaller {
-		return c.keepInCaller(p, orders)
+	ordering.Go(func() { c.giveOrders(p.Shielded, passed, repeated, orders, ended) })
+	if c.Lease == nil && runtime.GOOS == "linux" {
+		return c.Signals.judge(c.keepInCaller(p, orders), began)
 	}
-	return c.keepInSupervisor(p, orders)
+	return c.Signals.judge(c.keepInSupervisor(p, orders), began)
 }
 
 func (c *Command) keepInCaller(p program, orders <-chan order) Result {
@@ -60,6 +67,7 @@ func (c *Command) keepInCaller(p program, orders <-chan order) Result {
 }
 
 func (c *Command) firstHasEnded() {
+	c.Signals.ofUnit().programStops()
 	if c.Ended != nil {
 		c.Ended()
 	}
@@ -89,11 +97,19 @@ func (c *Command) giveOrders(
 			ToGroup: typed && shielded, MayFinish: mayFinish}
 	}
 	var hurries <-chan syscall.Signal // a repeated stop must not overtake the first one
-	for stop, lost := c.Stop, c.Lost; ; {
+	for stop, lost, struck := c.Stop, c.Lost, c.Signals.watchdogStrikes(); ; {
 		var o order
 		select {
 		case <-stop:
+			c.Signals.ofUnit().programStops()
 			o.Stop, stop, hurries = causeOf(c.Signals.stopSignal(), c.Kind == Task), nil, repeated
+			if !o.Stop.MayFinish {
+				struck = nil // it gets one signal
+			}
+		case <-struck: // a program that hangs serves nobody, so it need not wait for Stop
+			c.Signals.ofUnit().programStops()
+			o.Stop = causeOf(c.Signals.stopSignal(), false)
+			stop, struck, hurries = nil, nil, repeated
 		case sig := <-hurries:
 			o.Stop = causeOf(sig, false)
 		case o.Pass = <-passed:

@@ -29,6 +29,7 @@ type effect int
 const (
 	passOn effect = iota
 	stopProgram
+	abortProgram // a stop at once, of a program that has failed
 	drop
 )
 
@@ -37,14 +38,20 @@ type signalFacts struct {
 	signal      syscall.Signal
 	hangupStops bool          // the terminal has gone, and cairn does not run under nohup
 	sinceStop   time.Duration // since the last stop signal; never if there was none
+	ofWatchdog  bool          // systemd sends it because the program hangs
+}
+
+func isStop(sig syscall.Signal) bool {
+	return sig == syscall.SIGTERM || sig == syscall.SIGINT || sig == syscall.SIGQUIT
 }
 
 func effectOf(f signalFacts) effect {
-	stops := f.signal == syscall.SIGTERM || f.signal == syscall.SIGINT ||
-		f.signal == syscall.SIGQUIT || (f.signal == syscall.SIGHUP && f.hangupStops)
+	stops := isStop(f.signal) || (f.signal == syscall.SIGHUP && f.hangupStops)
 	switch {
 	case f.signal == syscall.SIGPIPE:
 		return drop // it is about the output of cairn
+	case f.ofWatchdog && f.sinceStop == never:
+		return abortProgram
 	case !stops:
 		return passOn
 	case f.sinceStop < echoWindow:
@@ -68,10 +75,14 @@ type Signals struct {
 	ctx         context.Context     // ends with the first stop signal, or with Release
 	cancel      context.CancelFunc
 	released    chan struct{}
+	unit        *unit         // nil without systemd
+	struck      chan struct{} // closed at the signal of the watchdog
 
-	mu     sync.Mutex
-	stop   syscall.Signal // the last one
-	stopAt time.Time
+	mu        sync.Mutex
+	stop      syscall.Signal // the last one
+	stopAt    time.Time
+	verdict   verdict // of the first one
+	verdictAt time.Time
 }
 
 // Interrupted is the session of a command. An import of its package would delay the start of the
@@ -88,13 +99,17 @@ type Interrupted interface {
 // source is nil for the signals of the process.
 func TakeSignals(command Interrupted, source <-chan os.Signal) *Signals {
 	s := newSignals(source)
+	if source == nil {
+		s.unit = unitOfProcess()
+	}
 	command.InterruptBy(s.catch)
 	return s
 }
 
 func newSignals(source <-chan os.Signal) *Signals {
 	return &Signals{source: source, passed: make(chan syscall.Signal, maxWaitingSignals),
-		repeated: make(chan syscall.Signal, 1), released: make(chan struct{})}
+		repeated: make(chan syscall.Signal, 1), released: make(chan struct{}),
+		struck: make(chan struct{})}
 }
 
 // catch returns one context for all calls. Each of them passes the context of the command.
@@ -108,6 +123,9 @@ func (s *Signals) catch(ctx context.Context) context.Context {
 			s.source = s.caught
 		}
 		go s.listen(s.source)
+		if s.unit != nil {
+			go s.unit.serve(s.released)
+		}
 		reapFromNow()
 	})
 	return s.ctx
@@ -147,7 +165,8 @@ func (s *Signals) Release() {
 func (s *Signals) receive(sig syscall.Signal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f := signalFacts{signal: sig, sinceStop: never}
+	f := signalFacts{signal: sig, sinceStop: never,
+		ofWatchdog: s.unit.hasWatchdogStruck(sig == syscall.SIGABRT)}
 	if sig == syscall.SIGHUP && !hangupIgnored {
 		f.hangupStops = s.StopsOnly || (s.hadTerminal && !hasTerminal())
 	}
@@ -166,9 +185,15 @@ func (s *Signals) receive(sig syscall.Signal) {
 		}
 		if s.stop != 0 {
 			offer(s.repeated, sig)
+		} else {
+			s.verdict, s.verdictAt = s.unit.memoryVerdict(), time.Now()
 		}
 		s.stop, s.stopAt = sig, time.Now()
 		s.cancel()
+	case abortProgram:
+		s.stop, s.stopAt, s.verdict, s.verdictAt = sig, time.Now(), hung, time.Now()
+		s.cancel()
+		close(s.struck)
 	case drop:
 	}
 }

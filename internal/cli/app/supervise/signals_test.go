@@ -12,15 +12,19 @@ import (
 
 func TestTheEffectOfASignal(t *testing.T) {
 	for f, want := range map[signalFacts]effect{
-		{syscall.SIGTERM, false, never}:            stopProgram,
-		{syscall.SIGINT, false, never}:             stopProgram,
-		{syscall.SIGQUIT, false, never}:            stopProgram,
-		{syscall.SIGHUP, true, never}:              stopProgram,
-		{syscall.SIGHUP, false, never}:             passOn,
-		{syscall.SIGALRM, false, 0}:                passOn,
-		{syscall.SIGPIPE, false, never}:            drop,
-		{syscall.SIGTERM, false, time.Millisecond}: drop,
-		{syscall.SIGTERM, false, time.Second}:      stopProgram,
+		{syscall.SIGTERM, false, never, false}:            stopProgram,
+		{syscall.SIGINT, false, never, false}:             stopProgram,
+		{syscall.SIGQUIT, false, never, false}:            stopProgram,
+		{syscall.SIGHUP, true, never, false}:              stopProgram,
+		{syscall.SIGHUP, false, never, false}:             passOn,
+		{syscall.SIGALRM, false, 0, false}:                passOn,
+		{syscall.SIGPIPE, false, never, false}:            drop,
+		{syscall.SIGTERM, false, time.Millisecond, false}: drop,
+		{syscall.SIGTERM, false, time.Second, false}:      stopProgram,
+		{syscall.SIGABRT, false, never, false}:            passOn,
+		{syscall.SIGABRT, false, never, true}:             abortProgram,
+		{syscall.SIGTERM, false, never, true}:             abortProgram,
+		{syscall.SIGTERM, false, time.Second, true}:       stopProgram,
 	} {
 		require.Equal(t, want, effectOf(f), "%+v", f)
 	}

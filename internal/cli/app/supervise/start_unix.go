@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"slices"
 	"strconv"
 	"syscall"
@@ -49,11 +50,19 @@ func Replace(args, environ []string) Result {
 	if err != nil {
 		return NotStarted(err)
 	}
+	if isMainProcess() {
+		ignorePipe()
+	}
+	environ = environFor(args, environ, os.Environ())
 	environ = (&exec.Cmd{Env: append([]string{}, environ...)}).Environ() // each name once
 	return NotStarted(execute(path, args, func(path string, args []string) error {
 		return syscall.Exec(path, args, environ)
 	}))
 }
+
+// ignorePipe lets the next programs inherit that SIGPIPE is ignored, as systemd starts each service
+// by default. Go has replaced what this process has inherited, and does not tell what it was.
+func ignorePipe() { signal.Ignore(syscall.SIGPIPE) }
 
 // With socket activation, a program takes the sockets only if LISTEN_PID has its own process ID. Go
 // cannot set a variable between fork and exec. So a launcher sets it, and becomes the program.
@@ -66,7 +75,7 @@ func hasSockets(environ []string) bool {
 	return valueOf(environ, "LISTEN_PID") == strconv.Itoa(os.Getpid())
 }
 
-func throughLauncher(cmd *exec.Cmd) error {
+func throughLauncher(cmd *exec.Cmd, ignoresPipe bool) error {
 	self, err := ownProgram()
 	if err != nil {
 		return err
@@ -75,21 +84,25 @@ func throughLauncher(cmd *exec.Cmd) error {
 	for i := range marked {
 		marked[i] = launcherMark + marked[i]
 	}
-	cmd.Args = slices.Concat([]string{launcherName, cmd.Path}, cmd.Args)
+	cmd.Args = slices.Concat([]string{launcherName, strconv.FormatBool(ignoresPipe), cmd.Path},
+		cmd.Args)
 	cmd.Path, cmd.Env = self, marked
 	return nil
 }
 
-// runLauncher gets the path and the arguments. It returns only after a failure.
+// runLauncher gets ignoresPipe, the path and the arguments. It returns only after a failure.
 func runLauncher(line []string) (code int) {
-	if len(line) < 2 {
+	if len(line) < 3 {
 		return codeCannotStart
+	}
+	if line[0] == "true" {
+		ignorePipe()
 	}
 	environ := []string{"LISTEN_PID=" + strconv.Itoa(os.Getpid())}
 	for _, marked := range os.Environ() {
 		environ = append(environ, marked[len(launcherMark):])
 	}
-	r := NotStarted(execute(line[0], line[1:], func(path string, args []string) error {
+	r := NotStarted(execute(line[1], line[2:], func(path string, args []string) error {
 		return syscall.Exec(path, args, environ)
 	}))
 	_, _ = fmt.Fprintln(os.Stderr, "Error:", r.Failure)

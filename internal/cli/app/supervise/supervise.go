@@ -56,7 +56,9 @@ type Command struct {
 	Stop        <-chan struct{}
 	StopTimeout time.Duration
 	// Shielded gives the program a session of its own on Unix. So Ctrl-C, and each other signal to
-	// the caller's process group, ends it only through Stop. It can still read the terminal.
+	// the caller's process group, ends it only through Stop. Its own "kill 0" does not reach the
+	// caller. It can still read the terminal as its input, but cannot open /dev/tty. Without a
+	// terminal, each program is shielded.
 	Shielded bool
 
 	Lease Lease           // nil if the program needs none

@@ -152,7 +152,7 @@ func (c *Command) keepInSupervisor(p program, orders <-chan order) Result {
 
 	r.startup = r.Began - called
 	if reported && !r.Last {
-		if p.Shielded && c.Supervisor != nil {
+		if p.Shielded && len(s.Label) > 0 {
 			r.witness = programWitness{process, r.Began}
 		}
 		return r.Result

@@ -24,7 +24,7 @@ func systemSignals() []os.Signal { return nil }
 func tieGroup(int) (untie func()) { return func() {} }
 
 // relayNotifications is only for systemd.
-func relayNotifications(environ []string) (_ []string, end func(), _ error) {
+func relayNotifications(environ []string, _ *unit) (_ []string, end func(), _ error) {
 	return environ, func() {}, nil
 }
 
