@@ -123,6 +123,7 @@ func (k *kv) Do(ctx context.Context, op Op) (OpResponse, error) {
 	case opDelete:
 		var resp *pb.DeleteRangeResponse
 		req := op.deleteRequest()
+		markChange(ctx, req)
 		k.writes.name(req)
 		if resp, err = k.remote.DeleteRange(ctx, req, k.opts...); err == nil {
 			r.del = (*DeleteResponse)(resp)
@@ -132,6 +133,7 @@ func (k *kv) Do(ctx context.Context, op Op) (OpResponse, error) {
 		var resp *pb.TxnResponse
 		req := op.txnRequest()
 		if !readOnly(req) {
+			markChange(ctx, req)
 			k.writes.name(req)
 		}
 		if resp, err = k.remote.Txn(ctx, req, k.opts...); err == nil {

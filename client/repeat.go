@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"math/rand/v2"
 	"path"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 	"github.com/cairn-kv/cairn/internal/wire/refusal"
 	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
@@ -51,7 +53,18 @@ func (w *writes) name(m proto.Message) {
 // revision 0, but a repeat of it can only fetch the answer.
 func (w *writes) nameSince(m proto.Message, since int64) {
 	id := requestid.ID{Client: w.client, Number: w.numbers.Add(1), Since: since}
-	m.ProtoReflect().SetUnknown(id.Append(nil))
+	fields := id.Append(nil)
+	if mark, ok := changemark.Find(m.ProtoReflect().GetUnknown()); ok {
+		fields = mark.Append(fields)
+	}
+	m.ProtoReflect().SetUnknown(fields)
+}
+
+// markChange says of which change a write is a part, if one of cairn's commands has begun one.
+func markChange(ctx context.Context, m proto.Message) {
+	if mark, ok := changemark.Of(ctx); ok {
+		m.ProtoReflect().SetUnknown(mark.Append(nil))
+	}
 }
 
 // saw notes the revision in a response.

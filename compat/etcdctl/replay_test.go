@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
@@ -87,6 +88,9 @@ func (p *replayer) handle(_ any, in grpc.ServerStream) error {
 	body := request.ProtoReflect().GetUnknown()
 	if id, ok := requestid.Parse(body); ok { // etcd ignores it
 		body = bytes.Replace(body, id.Append(nil), nil, 1)
+	}
+	if mark, ok := changemark.Find(body); ok { // and this, too
+		body = bytes.Replace(body, mark.Append(nil), nil, 1)
 	}
 	e := exchange{response: &message{}, request: fmt.Sprintf("%s %q, with a token: %t",
 		method, body, len(md["token"]) > 0)}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
 
 // These errors of a Change have written nothing, or only earlier parts.
@@ -66,8 +67,10 @@ func (w Write) sizeInChange() int {
 	return w.size() + 2*opBytes
 }
 
-// Run sends the change. With inParts, one that is too large for a request takes several.
+// Run sends the change. With inParts, one that is too large for a request takes several. They have
+// the mark of an apply, unless the context has another one.
 func (c *Change) Run(ctx context.Context, cl *client.Client, inParts bool) (Outcome, error) {
+	ctx = changemark.Begin(ctx, changemark.Apply)
 	if err := c.checkPermission(ctx, cl); err != nil {
 		return Outcome{}, err
 	}

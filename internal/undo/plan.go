@@ -9,6 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
 
 const maxLeases = 100_000 // whose state a plan remembers
@@ -197,8 +198,10 @@ func (p *Plan) leaseAlive(ctx context.Context, id int64) (bool, error) {
 	return alive, nil
 }
 
-// Apply sends the writes. Each one checks that its key is as the plan has seen it.
+// Apply sends the writes. Each one checks that its key is as the plan has seen it. They are one
+// change, or a part of the one that the context names.
 func (p *Plan) Apply(ctx context.Context) (bulk.Outcome, error) {
+	ctx = changemark.Begin(ctx, changemark.Undo)
 	for _, r := range p.reviews {
 		if err := r.reserveNodePorts(ctx); err != nil {
 			return bulk.Outcome{}, bulk.NothingWritten(err)

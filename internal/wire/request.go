@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
 
 // These types are the requests of the key-value service. They are decoded by hand, because nearly
@@ -69,6 +71,7 @@ type DeleteRequest struct {
 	Key    []byte
 	End    []byte
 	PrevKV bool
+	Mark   []byte // see package changemark
 }
 
 // CompareTarget is Compare.target, CompareResult is Compare.result.
@@ -115,7 +118,8 @@ type TxnRequest struct {
 	Compare []Compare
 	Success []Op
 	Failure []Op
-	TooMany bool // the request has more operations than ParseTxnOf allows, and is incomplete
+	Mark    []byte // see package changemark
+	TooMany bool   // the request has more operations than ParseTxnOf allows, and is incomplete
 }
 
 // maxTxnDepth limits the nesting of txns that are decoded.
@@ -221,6 +225,8 @@ func (d *DeleteRequest) merge(b []byte) bool {
 			d.End = r.data
 		case r.num == 3 && r.typ == protowire.VarintType:
 			d.PrevKV = r.v != 0
+		case r.num == changemark.Field && r.typ == protowire.BytesType:
+			d.Mark = r.data
 		}
 	}
 	return !r.bad
@@ -269,6 +275,8 @@ func (t *TxnRequest) merge(b []byte, depth, most int) bool {
 		case 3:
 			op, ok = parseOp(r.data, &puts, depth-1, most)
 			t.Failure = append(t.Failure, op)
+		case changemark.Field:
+			t.Mark = r.data
 		}
 	}
 	return ok

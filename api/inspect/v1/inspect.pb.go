@@ -2221,6 +2221,7 @@ type Version struct {
 	Version       int64                  `protobuf:"varint,10,opt,name=version,proto3" json:"version,omitempty"`
 	Ending        Version_Ending         `protobuf:"varint,11,opt,name=ending,proto3,enum=cairn.inspect.v1.Version_Ending" json:"ending,omitempty"`
 	OtherUser     bool                   `protobuf:"varint,12,opt,name=other_user,json=otherUser,proto3" json:"other_user,omitempty"` // has made the change, and the caller may not see the name
+	Command       string                 `protobuf:"bytes,13,opt,name=command,proto3" json:"command,omitempty"`                       // that has marked the change, such as apply; empty with HistoryRequest.of
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2337,6 +2338,13 @@ func (x *Version) GetOtherUser() bool {
 		return x.OtherUser
 	}
 	return false
+}
+
+func (x *Version) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
 }
 
 type WatchersRequest struct {
@@ -3709,7 +3717,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\vHistoryPage\x125\n" +
 	"\bversions\x18\x01 \x03(\v2\x19.cairn.inspect.v1.VersionR\bversions\x12\x1c\n" +
 	"\tcompacted\x18\x02 \x01(\x03R\tcompacted\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more\"\x9b\x03\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"\xb5\x03\n" +
 	"\aVersion\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x12\n" +
@@ -3724,7 +3732,8 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	" \x01(\x03R\aversion\x128\n" +
 	"\x06ending\x18\v \x01(\x0e2 .cairn.inspect.v1.Version.EndingR\x06ending\x12\x1d\n" +
 	"\n" +
-	"other_user\x18\f \x01(\bR\totherUser\"M\n" +
+	"other_user\x18\f \x01(\bR\totherUser\x12\x18\n" +
+	"\acommand\x18\r \x01(\tR\acommand\"M\n" +
 	"\x06Ending\x12\v\n" +
 	"\aUNKNOWN\x10\x00\x12\v\n" +
 	"\aDELETED\x10\x01\x12\v\n" +

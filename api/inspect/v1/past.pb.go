@@ -134,6 +134,7 @@ type ChangesPage struct {
 	NextSub       int64                  `protobuf:"varint,3,opt,name=next_sub,json=nextSub,proto3" json:"next_sub,omitempty"`
 	Oldest        int64                  `protobuf:"varint,4,opt,name=oldest,proto3" json:"oldest,omitempty"` // if set, the member has only the changes after this revision, and the page is empty
 	Why           string                 `protobuf:"bytes,5,opt,name=why,proto3" json:"why,omitempty"`        // it has no older ones; in English
+	Marks         []*ChangeMark          `protobuf:"bytes,6,rep,name=marks,proto3" json:"marks,omitempty"`    // of the revisions on this page; none with existed_at
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -203,6 +204,90 @@ func (x *ChangesPage) GetWhy() string {
 	return ""
 }
 
+func (x *ChangesPage) GetMarks() []*ChangeMark {
+	if x != nil {
+		return x.Marks
+	}
+	return nil
+}
+
+// ChangeMark says that one command of one user has made some revisions as one change.
+type ChangeMark struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	First         int64                  `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"`                          // its first revision
+	Revisions     []int64                `protobuf:"varint,2,rep,packed,name=revisions,proto3" json:"revisions,omitempty"`           // all so far, also outside of the range; without first if the oldest are forgotten
+	Command       string                 `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`                       // such as apply, load, undo, del or move
+	User          string                 `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`                             // for root, and for the user itself
+	OtherUser     bool                   `protobuf:"varint,5,opt,name=other_user,json=otherUser,proto3" json:"other_user,omitempty"` // has made the change, and the caller may not see the name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeMark) Reset() {
+	*x = ChangeMark{}
+	mi := &file_api_inspect_v1_past_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeMark) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeMark) ProtoMessage() {}
+
+func (x *ChangeMark) ProtoReflect() protoreflect.Message {
+	mi := &file_api_inspect_v1_past_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeMark.ProtoReflect.Descriptor instead.
+func (*ChangeMark) Descriptor() ([]byte, []int) {
+	return file_api_inspect_v1_past_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ChangeMark) GetFirst() int64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *ChangeMark) GetRevisions() []int64 {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
+func (x *ChangeMark) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *ChangeMark) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *ChangeMark) GetOtherUser() bool {
+	if x != nil {
+		return x.OtherUser
+	}
+	return false
+}
+
 type PastChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -216,7 +301,7 @@ type PastChange struct {
 
 func (x *PastChange) Reset() {
 	*x = PastChange{}
-	mi := &file_api_inspect_v1_past_proto_msgTypes[2]
+	mi := &file_api_inspect_v1_past_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -228,7 +313,7 @@ func (x *PastChange) String() string {
 func (*PastChange) ProtoMessage() {}
 
 func (x *PastChange) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_past_proto_msgTypes[2]
+	mi := &file_api_inspect_v1_past_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -241,7 +326,7 @@ func (x *PastChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastChange.ProtoReflect.Descriptor instead.
 func (*PastChange) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_past_proto_rawDescGZIP(), []int{2}
+	return file_api_inspect_v1_past_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PastChange) GetRevision() int64 {
@@ -291,7 +376,7 @@ type RevisionRequest struct {
 
 func (x *RevisionRequest) Reset() {
 	*x = RevisionRequest{}
-	mi := &file_api_inspect_v1_past_proto_msgTypes[3]
+	mi := &file_api_inspect_v1_past_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -303,7 +388,7 @@ func (x *RevisionRequest) String() string {
 func (*RevisionRequest) ProtoMessage() {}
 
 func (x *RevisionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_past_proto_msgTypes[3]
+	mi := &file_api_inspect_v1_past_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -316,7 +401,7 @@ func (x *RevisionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionRequest.ProtoReflect.Descriptor instead.
 func (*RevisionRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_past_proto_rawDescGZIP(), []int{3}
+	return file_api_inspect_v1_past_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RevisionRequest) GetKey() []byte {
@@ -359,7 +444,7 @@ type RevisionAnswer struct {
 
 func (x *RevisionAnswer) Reset() {
 	*x = RevisionAnswer{}
-	mi := &file_api_inspect_v1_past_proto_msgTypes[4]
+	mi := &file_api_inspect_v1_past_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -371,7 +456,7 @@ func (x *RevisionAnswer) String() string {
 func (*RevisionAnswer) ProtoMessage() {}
 
 func (x *RevisionAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_past_proto_msgTypes[4]
+	mi := &file_api_inspect_v1_past_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -384,7 +469,7 @@ func (x *RevisionAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionAnswer.ProtoReflect.Descriptor instead.
 func (*RevisionAnswer) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_past_proto_rawDescGZIP(), []int{4}
+	return file_api_inspect_v1_past_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RevisionAnswer) GetRevision() int64 {
@@ -429,13 +514,22 @@ const file_api_inspect_v1_past_proto_rawDesc = "" +
 	"\bprevious\x18\x06 \x01(\bR\bprevious\x12\x1c\n" +
 	"\tdeletions\x18\a \x01(\bR\tdeletions\x12\x1d\n" +
 	"\n" +
-	"existed_at\x18\b \x01(\x03R\texistedAt\"\x9e\x01\n" +
+	"existed_at\x18\b \x01(\x03R\texistedAt\"\xd2\x01\n" +
 	"\vChangesPage\x126\n" +
 	"\achanges\x18\x01 \x03(\v2\x1c.cairn.inspect.v1.PastChangeR\achanges\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x03R\x04next\x12\x19\n" +
 	"\bnext_sub\x18\x03 \x01(\x03R\anextSub\x12\x16\n" +
 	"\x06oldest\x18\x04 \x01(\x03R\x06oldest\x12\x10\n" +
-	"\x03why\x18\x05 \x01(\tR\x03why\"\x82\x01\n" +
+	"\x03why\x18\x05 \x01(\tR\x03why\x122\n" +
+	"\x05marks\x18\x06 \x03(\v2\x1c.cairn.inspect.v1.ChangeMarkR\x05marks\"\x8d\x01\n" +
+	"\n" +
+	"ChangeMark\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\x03R\x05first\x12\x1c\n" +
+	"\trevisions\x18\x02 \x03(\x03R\trevisions\x12\x18\n" +
+	"\acommand\x18\x03 \x01(\tR\acommand\x12\x12\n" +
+	"\x04user\x18\x04 \x01(\tR\x04user\x12\x1d\n" +
+	"\n" +
+	"other_user\x18\x05 \x01(\bR\totherUser\"\x82\x01\n" +
 	"\n" +
 	"PastChange\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x12\n" +
@@ -469,25 +563,27 @@ func file_api_inspect_v1_past_proto_rawDescGZIP() []byte {
 	return file_api_inspect_v1_past_proto_rawDescData
 }
 
-var file_api_inspect_v1_past_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_api_inspect_v1_past_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_api_inspect_v1_past_proto_goTypes = []any{
 	(*ChangesRequest)(nil),  // 0: cairn.inspect.v1.ChangesRequest
 	(*ChangesPage)(nil),     // 1: cairn.inspect.v1.ChangesPage
-	(*PastChange)(nil),      // 2: cairn.inspect.v1.PastChange
-	(*RevisionRequest)(nil), // 3: cairn.inspect.v1.RevisionRequest
-	(*RevisionAnswer)(nil),  // 4: cairn.inspect.v1.RevisionAnswer
+	(*ChangeMark)(nil),      // 2: cairn.inspect.v1.ChangeMark
+	(*PastChange)(nil),      // 3: cairn.inspect.v1.PastChange
+	(*RevisionRequest)(nil), // 4: cairn.inspect.v1.RevisionRequest
+	(*RevisionAnswer)(nil),  // 5: cairn.inspect.v1.RevisionAnswer
 }
 var file_api_inspect_v1_past_proto_depIdxs = []int32{
-	2, // 0: cairn.inspect.v1.ChangesPage.changes:type_name -> cairn.inspect.v1.PastChange
-	0, // 1: cairn.inspect.v1.Past.Changes:input_type -> cairn.inspect.v1.ChangesRequest
-	3, // 2: cairn.inspect.v1.Past.Revision:input_type -> cairn.inspect.v1.RevisionRequest
-	1, // 3: cairn.inspect.v1.Past.Changes:output_type -> cairn.inspect.v1.ChangesPage
-	4, // 4: cairn.inspect.v1.Past.Revision:output_type -> cairn.inspect.v1.RevisionAnswer
-	3, // [3:5] is the sub-list for method output_type
-	1, // [1:3] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	3, // 0: cairn.inspect.v1.ChangesPage.changes:type_name -> cairn.inspect.v1.PastChange
+	2, // 1: cairn.inspect.v1.ChangesPage.marks:type_name -> cairn.inspect.v1.ChangeMark
+	0, // 2: cairn.inspect.v1.Past.Changes:input_type -> cairn.inspect.v1.ChangesRequest
+	4, // 3: cairn.inspect.v1.Past.Revision:input_type -> cairn.inspect.v1.RevisionRequest
+	1, // 4: cairn.inspect.v1.Past.Changes:output_type -> cairn.inspect.v1.ChangesPage
+	5, // 5: cairn.inspect.v1.Past.Revision:output_type -> cairn.inspect.v1.RevisionAnswer
+	4, // [4:6] is the sub-list for method output_type
+	2, // [2:4] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_api_inspect_v1_past_proto_init() }
@@ -501,7 +597,7 @@ func file_api_inspect_v1_past_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_inspect_v1_past_proto_rawDesc), len(file_api_inspect_v1_past_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

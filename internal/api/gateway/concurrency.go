@@ -217,6 +217,7 @@ func (r route) handler(mux *runtime.ServeMux, conn rpc.Local, in,
 				err.Error()))
 			return
 		}
+		markChange(q, req)
 		var md runtime.ServerMetadata
 		if r.stream {
 			annotated, cancel := context.WithCancel(annotated)

@@ -2,15 +2,18 @@ package gateway
 
 import (
 	"encoding/base64"
+	"net/http"
 	"strconv"
 	"strings"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
 
 // This file makes the most frequent calls cheaper. The mux tries its routes one after the other,
@@ -26,6 +29,17 @@ func kvRoutes(mux *runtime.ServeMux, conn rpc.Local) map[string]runtime.HandlerF
 		handlers[path] = r.handler(mux, conn, m.Input(), m.Output())
 	}
 	return handlers
+}
+
+// markChange moves the mark of a change from its header into a txn. The console sends such txns.
+func markChange(q proto.Message, req *http.Request) {
+	txn, isTxn := q.(*pb.TxnRequest)
+	if !isTxn {
+		return
+	}
+	if mark, ok := changemark.Parse(req.Header.Get(changemark.Header)); ok {
+		txn.ProtoReflect().SetUnknown(mark.Append(nil))
+	}
 }
 
 // kvJSON returns what protojson gives for a response of kvRoutes. For others it is nil.

@@ -121,6 +121,9 @@ func (s *Server) addAuthors(
 		if v.Deleted { // a txn may put this key, and delete others
 			v.Ending = endingOfCause[a.Cause]
 		}
+		if mark, found := s.member.View().Marks.At(v.Revision); found && ask.Trusted {
+			a.User = mark.User
+		}
 		if root || a.User == who.User {
 			v.User, v.Address, v.Reason = a.User, a.From, a.Reason
 		} else {

@@ -142,6 +142,9 @@ func (s *Server) Changes(
 	if next.Main <= query.To {
 		page.Next, page.NextSub = next.Main, next.Sub
 	}
+	if err == nil && q.ExistedAt == 0 {
+		err = s.addMarks(ctx, v.Marks, page)
+	}
 	return page, err
 }
 

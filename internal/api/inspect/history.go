@@ -56,6 +56,9 @@ func (s *Server) History(
 			if size += len(f.Value); q.Values && size <= maxValues {
 				one.Value = []byte(f.Value)
 			}
+			if mark, found := s.member.View().Marks.At(one.Revision); found {
+				one.Command = mark.Command
+			}
 			ask.Deleted[one.Revision], before = one.Deleted, one.Revision
 			page.Versions = append(page.Versions, one)
 		}

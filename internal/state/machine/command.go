@@ -60,8 +60,12 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 				return nil
 			}
 		}
+		before := m.kv.Rev()
 		if r.Err = m.mayDelete(&d); r.Err == nil {
 			r.Deleted, r.PrevKVs, err = m.deleteRange(&d)
+		}
+		if d.Mark != nil && err == nil {
+			m.noteMark(c, d.Mark, before)
 		}
 		return err
 	case wire.KindTxn:
@@ -83,8 +87,12 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 			}
 			m.batch = m.eng.NewBatch()
 		}
+		before := m.kv.Rev()
 		if r.Txn, r.Err, err = m.txn(t); err != nil {
 			return err
+		}
+		if t.Mark != nil {
+			m.noteMark(c, t.Mark, before)
 		}
 	case wire.KindCompaction:
 		var q pb.CompactionRequest

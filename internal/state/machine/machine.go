@@ -23,6 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/limits"
+	"github.com/cairn-kv/cairn/internal/state/marks"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/state/once"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
@@ -77,6 +78,7 @@ type Machine struct {
 	ops    commandOps
 
 	requests *once.Table
+	marks    *marks.Table
 	history  *history.History
 	digests  digest.History[digest.Sum]
 	writes   digest.Keyspace
@@ -130,6 +132,8 @@ type View struct {
 	Term           uint64 // term of the last entry in the view
 	// Endings differ between members: they come from the entries that this machine has applied.
 	Endings endings.List
+	// Marks lack those of the entries that an etcd or an earlier release has applied.
+	Marks marks.List
 
 	digests     digest.History[digest.Sum]
 	writes      digest.Keyspace
@@ -165,6 +169,9 @@ func Open(cfg Config, eng engine.Engine) (*Machine, error) {
 		return nil, err
 	}
 	if m.requests, err = once.Open(eng, cfg.KeepRequests); err != nil {
+		return nil, err
+	}
+	if m.marks, err = marks.Open(eng, cfg.keepMarks()); err != nil {
 		return nil, err
 	}
 	if m.tree.Unused() {
@@ -221,7 +228,7 @@ func (m *Machine) publish() {
 		Mirror: m.mirror, History: m.history, MaxLearners: m.config.MaxLearners,
 		Repeats: m.requests.On(), BesideEtcd: m.requests.BesideEtcd(), digests: m.digests,
 		writes: m.writes, compactions: m.compactions, Applied: m.applied, Term: m.term,
-		Endings: m.endings})
+		Endings: m.endings, Marks: m.marks.List()})
 }
 
 // peekLeases returns the leases with their keys. The view is valid until the next write.

@@ -80,6 +80,9 @@ var startKey = []byte{0xff}
 // etcdKey exists after NoteEtcd. It has no meaning while the table is in use.
 var etcdKey = []byte{0xff, 'e'}
 
+// keysEnd is behind all keys of the table. Package marks has later keys of the same space.
+var keysEnd = []byte{0xff, 'f'}
+
 // Open reads the table from the engine. keep is the number of outcomes to keep: the same on all
 // members, 0 for the default.
 func Open(eng engine.Engine, keep int) (*Table, error) {
@@ -158,7 +161,7 @@ func (t *Table) Stop(b engine.Batch) {
 		return
 	}
 	*t = Table{keep: t.keep}
-	b.DeleteRange(engine.Requests, nil, nil)
+	b.DeleteRange(engine.Requests, nil, keysEnd)
 }
 
 // Judge says what to do with a write. rev is the present revision.

@@ -17,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/bulk"
 	"github.com/cairn-kv/cairn/internal/cli/admin/past"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
 
 func Command(a *frame.Session) *cobra.Command {
@@ -227,7 +228,7 @@ func load(
 		return bulk.NothingWritten(fmt.Errorf(
 			`%s has no values, as after "get --keys-only": make it with "cairn dump"`, name))
 	}
-	done, err := p.Run(ctx)
+	done, err := p.Run(changemark.Begin(ctx, changemark.Load))
 	if err != nil {
 		return err
 	}

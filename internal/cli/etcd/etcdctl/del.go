@@ -10,6 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
 
 // delGrace is the delay before del deletes a range that was given as two words. The user may have
@@ -86,7 +87,7 @@ func delCommand(a *frame.Session) *cobra.Command {
 			defer c.Close()
 			ctx, cancel := a.Timed(cmd)
 			defer cancel()
-			resp, err := c.Do(ctx, op)
+			resp, err := c.Do(changemark.Begin(ctx, changemark.Del), op)
 			if err != nil {
 				return err
 			}
