@@ -70,6 +70,13 @@ with_debian() { # 'PACKAGE...' COMMAND...
 	"${@:2}"
 }
 
+with_sops() {
+	local tools=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/sops
+	[ -x "$tools/bin/sops" ] ||
+		micromamba create -q -y -p "$tools" --override-channels -c conda-forge go-sops || return
+	PATH=$tools/bin:$PATH "$@"
+}
+
 # The runner ends the loops with their step. If the runner is killed, they end by themselves.
 with_busy_loops() {
 	for _ in 1 2; do
@@ -104,9 +111,9 @@ smoke() { # one test of each kind that needs real processes
 
 process_tests() { # all that need no faults of the kernel
 	local status=0
-	need age rsync iproute2 nginx python3
+	need rsync iproute2 nginx python3 openssh-client
 	one_package_at_a_time
-	test/e2e/run.sh || status=1
+	with_sops test/e2e/run.sh || status=1
 	with_etcd go test -C compat ./... || status=1
 	return $status
 }

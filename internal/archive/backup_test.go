@@ -79,7 +79,7 @@ func TestAnEncryptedBackupNamesWhatIsWrong(t *testing.T) {
 	_, err = w.Write(append(plain, make([]byte, 200<<10)...))
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
-	for _, at := range []int{1000, 100_000, file.Len() - 1} {
+	for _, at := range []int{3000, 100_000, file.Len() - 1} { // behind the header with the key
 		changed := bytes.Clone(file.Bytes())
 		changed[at] ^= 1
 		for _, content := range [][]byte{changed, file.Bytes()[:at]} {

@@ -7,14 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"sync"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/cairn-kv/cairn/internal/base/textfile"
+	"github.com/cairn-kv/cairn/internal/base/agekeys"
 )
 
 // NoKey in place of a key file turns encryption off.
@@ -59,8 +58,7 @@ type Keys struct {
 
 // NewKey returns the content of a new key file.
 func NewKey() (string, error) {
-	//lint:ignore SA1019 members of earlier releases must be able to read the same key file
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity() // as age-keygen does
 	if err != nil {
 		return "", err
 	}
@@ -73,35 +71,18 @@ func ReadKeys(file string) (Keys, error) {
 	if file == NoKey {
 		return Keys{}, nil
 	}
-	if strings.Contains(file, "AGE-SECRET-KEY-") { // the error of the system would print it
-		return Keys{}, errors.New("--archive-key-file takes the name of a file, not the key itself")
-	}
-	text, err := os.ReadFile(file)
+	all, err := agekeys.Read(file, "cairn archive key FILE")
 	if err != nil {
 		return Keys{}, fmt.Errorf("--archive-key-file: %w", err)
 	}
-	// The error of the parser may quote a secret.
-	if all, err := age.ParseIdentities(bytes.NewReader(trimLines(text))); err == nil {
-		switch first := all[0].(type) {
-		case *age.X25519Identity:
-			return Keys{file, first.Recipient(), all}, nil
-		case *age.HybridIdentity:
-			return Keys{file, first.Recipient(), all}, nil
-		}
-	}
-	return Keys{}, fmt.Errorf("--archive-key-file: %s is not a file of \"cairn archive key\"", file)
+	first, _, err := agekeys.Public(all[0])
+	return Keys{file, first, all}, err
 }
 
 // Fingerprints names each key, without a secret. The first one encrypts.
 func (k Keys) Fingerprints() (all []string) {
 	for _, key := range k.all {
-		var public string
-		switch key := key.(type) {
-		case *age.X25519Identity:
-			public = key.Recipient().String()
-		case *age.HybridIdentity:
-			public = key.Recipient().String()
-		}
+		_, public, _ := agekeys.Public(key) // it knows each kind that age reads today
 		all = append(all, fmt.Sprintf("%.4x", sha256.Sum256([]byte(public))))
 	}
 	if len(all) == 0 {
@@ -117,14 +98,6 @@ func (k Keys) needsOlder(sealed []byte) bool {
 	}
 	_, err := age.Decrypt(bytes.NewReader(sealed), k.all[0])
 	return err != nil
-}
-
-// trimLines removes what editors add to a key file.
-func trimLines(text []byte) (out []byte) {
-	for line := range bytes.Lines(textfile.Decode(text)) {
-		out = append(append(out, bytes.TrimSpace(line)...), '\n')
-	}
-	return out
 }
 
 // encoders run no goroutines. Only wrong options make NewWriter fail.

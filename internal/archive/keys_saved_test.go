@@ -10,7 +10,7 @@ import (
 )
 
 func TestKeyFileOfAnEditor(t *testing.T) {
-	//lint:ignore SA1019 it is the kind of key that NewKey makes
+	//lint:ignore SA1019 NewKey of 0.11.0 made such keys
 	key, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "key")
@@ -19,4 +19,10 @@ func TestKeyFileOfAnEditor(t *testing.T) {
 	keys, err := ReadKeys(file)
 	require.NoError(t, err)
 	require.Equal(t, key.Recipient(), keys.first)
+}
+
+func TestANewKeyIsOfTheKindOfAgeKeygen(t *testing.T) {
+	text, err := NewKey()
+	require.NoError(t, err)
+	require.Contains(t, text, "\nAGE-SECRET-KEY-PQ-1")
 }

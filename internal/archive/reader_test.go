@@ -182,7 +182,7 @@ func TestKeys(t *testing.T) {
 	w.Keys = keysOf(t, old)
 	require.Contains(t, w.refusal(At{}), "is not encrypted")
 	_, err := ReadKeys("keys.go")
-	require.ErrorContains(t, err, "keys.go is not a file of")
+	require.ErrorContains(t, err, "line 1 of keys.go is neither a key")
 }
 
 func TestABaseOfSeveralParts(t *testing.T) {

@@ -82,7 +82,7 @@ func TestDamageThatLooksLikeAnotherKey(t *testing.T) {
 		m := w.leader()
 		m.work(4)
 		name := logName(m.timeline(), 2)
-		w.store.Objects[name] = bytes.Replace(w.store.Objects[name], []byte("X255"),
+		w.store.Objects[name] = bytes.Replace(w.store.Objects[name], []byte("x255"),
 			[]byte("XXXX"), 1)
 		require.Contains(t, w.refusal(At{}), "the object is damaged, or")
 		require.NotContains(t, w.refusal(At{}), ErrKey.Error())

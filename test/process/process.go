@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -57,4 +58,19 @@ func Background(t testing.TB, program string, args ...string) *Server {
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	return ports.Free(t)
+}
+
+// Age returns a folder with the commands age and age-keygen, in the version of go.mod. The age of a
+// system may be too old for the keys of today.
+func Age(t testing.TB) string {
+	t.Helper()
+	root, err := program.Root()
+	require.NoError(t, err)
+	dir := t.TempDir()
+	for _, name := range []string{"age", "age-keygen"} {
+		path, err := Link(root, "filippo.io/age/cmd/"+name, "CGO_ENABLED=0")
+		require.NoError(t, err)
+		require.NoError(t, os.Symlink(path, filepath.Join(dir, name)))
+	}
+	return dir
 }

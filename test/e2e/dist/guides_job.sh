@@ -4,13 +4,14 @@ set -euo pipefail
 cd "$(dirname "$0")/../../.."
 # shellcheck source=/dev/null
 . test/e2e/packages.sh
-need age mmdebstrap iproute2 iptables curl jq
+need mmdebstrap iproute2 iptables curl jq
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/guides
 mkdir -p "$cache"
 [ -x "$cache/tools/bin/kubeadm" ] ||
 	micromamba create -q -y -p "$cache/tools" --override-channels -c conda-forge \
 		podman runc kubernetes-{server,node,client}=1.34 kubernetes-helm
+go build -o "$cache/tools/bin/" filippo.io/age/cmd/age filippo.io/age/cmd/age-keygen
 included=systemd-sysv,dbus,etcd-server,etcd-client,procps,gunicorn,curl
 debian=$cache/debian-$included.tar
 if [ ! -f "$debian" ]; then

@@ -93,14 +93,12 @@ func TestAnEncryptedBackupIsReadWithItsKeyAndLeavesNoPlainText(t *testing.T) {
 
 func TestAWrappedBackupNamesItsCauseAndTheNextStep(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("age"); err != nil {
-		process.SkipUnfit(t, "needs the command age")
-	}
+	path := "PATH=" + process.Age(t) + ":" + os.Getenv("PATH")
 	m, dir := process.StartSingle(t), t.TempDir()
 	shell := func(script string) (string, error) {
 		cmd := exec.Command("sh", "-ec", `cairn() { "$0" "$@"; }; `+script, process.Binary)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "ETCDCTL_ENDPOINTS="+m.URL(),
-			"ETCD_ARCHIVE_KEY_FILE=key")
+			"ETCD_ARCHIVE_KEY_FILE=key", path)
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}

@@ -25,7 +25,7 @@ func TestOnlyTheOperatorTurnsTheEncryptionOfBackupsOff(t *testing.T) {
 	b.keyFile = filepath.Join(b.dir, "lost.key")
 	require.ErrorIs(t, encrypterAfter("backup-20270103T000000Z.db.age"), fs.ErrNotExist)
 	b.keyFile = filepath.Join(b.dir, "empty.key")
-	require.ErrorContains(t, encrypterAfter("empty.key"), "is not a file of")
+	require.ErrorContains(t, encrypterAfter("empty.key"), "has no key")
 
 	b.keyFile = archive.NoKey
 	require.NoError(t, encrypterAfter("backup-20270104T000000Z.db.age"))
