@@ -4,7 +4,6 @@ package docs
 
 import (
 	"fmt"
-	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,16 +12,12 @@ import (
 	"github.com/cairn-kv/cairn/test/process"
 )
 
-func needAge(t *testing.T) {
-	if _, err := exec.LookPath("age"); err != nil {
-		process.SkipUnfit(t, "needs the command age")
-	}
-}
+// withAge begins a script that needs the commands of age.
+func withAge(t *testing.T) string { return "export PATH=" + process.Age(t) + ":$PATH\n" }
 
 func TestCommandsOfTheSecretsGuide(t *testing.T) {
 	t.Parallel()
-	needAge(t)
-	runPage(t, "guide/secrets.md", emptyServer, "")
+	runPage(t, "guide/secrets.md", withAge(t)+emptyServer, "")
 }
 
 // aMember defines start, and starts a member that keeps all that it can.
@@ -43,14 +38,13 @@ func aMember(t *testing.T) string {
 
 func TestAPlantedSecretIsOnlyInTheProgram(t *testing.T) {
 	t.Parallel()
-	needAge(t)
-	out := shellIn(t, t.TempDir())(aMember(t) + `
+	out := shellIn(t, t.TempDir())(withAge(t) + aMember(t) + `
 		secret=Zq8Planted4Kx; age-keygen -o id; age-keygen -o other
 		seal() { printf %s "$1" | age -r $(age-keygen -y ${3:-id}) $2; }
 		mkdir -p git/env git/files
 		seal $secret -a >git/env/password; seal $secret >git/files/db.json
 		cairn apply git app --values >preview.log 2>&1
-		cairn apply git app --expand --yes >apply.log 2>&1
+		cairn apply git app --yes >apply.log 2>&1
 		serve() {
 			exec cairn run --env app/env --files app/files=plain --identity id --watch -- \
 				sh -c 'echo "$0 $PASSWORD $(cat plain/db.json)" >>plain/seen; exec sleep 600' $1

@@ -57,6 +57,9 @@ its ending comes first. Names and values stay as they are written, without their
 db.host, 1.10, 0755, no. What readers do not agree on is refused, such as $HOME in .env.
 null and an empty list give only an empty key, NAME/. A list replaces the old one whole.
 
+A file of age is stored encrypted, without the ending .age. --expand refuses a file of
+settings that is encrypted whole, and each file of sops: decrypt it into a pipe.
+
 The command that a preview prints fails if the prefix has changed since, or if it
 would write other keys. After a preview with --values, that also holds for the values.
 Only settings are written or deleted: no key with a lease, and no key of a queue, a job
@@ -129,6 +132,9 @@ func (a *apply) take(cmd *cobra.Command, args []string) error {
 	a.flags = frame.RepeatedFlags(cmd, "yes", "exit-code")
 	a.connection = frame.RepeatedFlags(cmd, "yes", "exit-code", "expand", "prune", "parts",
 		"values", "skip-check", "name")
+	a.command = func(arguments string) string {
+		return a.ProgramName() + " apply " + arguments + a.connection
+	}
 	return nil
 }
 

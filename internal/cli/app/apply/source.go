@@ -89,6 +89,8 @@ type sourceOptions struct {
 	skipCheck bool
 	stdin     io.Reader // for the path "-"
 	stdinName string    // of the file that it stands for
+	// command returns "cairn apply ARGUMENTS" for the cluster of this run, for the advice in an error.
+	command func(arguments string) string
 }
 
 // sourceReader makes a source.
@@ -167,9 +169,9 @@ func (r *sourceReader) readStdin() error {
 
 // addSingleFile leaves the name of the file out of the keys of its settings.
 func (r *sourceReader) addSingleFile(file string, content []byte) error {
-	name := filepath.Base(file)
+	name := plainName(filepath.Base(file), content)
 	format, _ := settings.FormatOf(name)
-	if r.expand && format == nil && !secrets.IsEncrypted(content) {
+	if r.expand && format == nil && !secrets.HasSops(content) {
 		return fmt.Errorf("%s: --expand knows the endings .yaml, .yml, .json, .toml, .env and "+
 			".properties", words.Shown(file))
 	}
@@ -288,7 +290,8 @@ func (r *sourceReader) readFile(name, place string, info fs.FileInfo) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", words.Shown(r.userPath(name)), err)
 	}
-	dir, base := path.Split(name)
+	dir, base := path.Split(plainName(name, content))
+	key := dir + base
 	format, stem := settings.FormatOf(base)
 	if stem != "" { // .env has none
 		dir += stem + "/"
@@ -297,7 +300,7 @@ func (r *sourceReader) readFile(name, place string, info fs.FileInfo) error {
 		r.gaps = append(r.gaps, gap{r.userPath(name), r.prefix + dir, stem == ""})
 	}
 	from := entry{file: r.userPath(name), hiding: max(r.hiding, hidingOf(name, place))}
-	return r.addFile(from, name, dir, format, content)
+	return r.addFile(from, key, dir, format, content)
 }
 
 func (r *sourceReader) contentOf(info fs.FileInfo, open func() (*os.File, error)) ([]byte, error) {
@@ -329,9 +332,15 @@ func (r *sourceReader) readAll(in io.Reader) ([]byte, error) {
 func (r *sourceReader) addFile(
 	from entry, name, settingsDir string, format *settings.Format, content []byte,
 ) error {
+	if r.expand {
+		if err := r.checkExpandable(from.file, name, settingsDir, format, content); err != nil {
+			return err
+		}
+	}
 	switch {
 	case format == nil || r.skipCheck:
 	case secrets.IsEncrypted(content): // only its reader has the identity
+	case secrets.HasSops(content): // sops writes JSON for a format that it does not know
 	case r.expand:
 		err := format.Expand(content, func(s settings.Setting) error {
 			return r.addSetting(from, settingsDir, s)

@@ -58,15 +58,37 @@ func TestKeysOfFilesAndOfSettings(t *testing.T) {
 	require.ErrorContains(t, err, "--expand knows the endings")
 }
 
-func TestAFileOfAgeIsStoredUnchanged(t *testing.T) {
-	const binary = "age-encryption.org/v1\n-> X25519 \x00"
-	const armored = "-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n"
-	dir := folderOf(t, map[string]string{"a.json": binary, "b.properties": armored, "c": armored})
-	for _, expand := range []bool{false, true} {
-		require.Equal(t, map[string]string{"app/a.json": binary, "app/b.properties": armored,
-			"app/c": armored}, keysOf(t, dir, expand))
-		require.Equal(t, map[string]string{"app/c": armored},
-			keysOf(t, filepath.Join(dir, "c"), expand))
+const (
+	binaryOfAge  = "age-encryption.org/v1\n-> X25519 \x00"
+	armoredOfAge = "-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n"
+	valueOfSops  = "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]"
+)
+
+func TestAnEncryptedFileIsStoredUnchangedUnderItsPlainName(t *testing.T) {
+	const ofSops = `{"data": "` + valueOfSops + `"}`
+	dir := folderOf(t, map[string]string{"a.json": binaryOfAge, "b.env.age": armoredOfAge,
+		"c.toml": ofSops, "max.age": "7", "d/.age": binaryOfAge})
+	require.Equal(t, map[string]string{"app/a.json": binaryOfAge, "app/b.env": armoredOfAge,
+		"app/c.toml": ofSops, "app/max.age": "7", "app/d/.age": binaryOfAge}, keysOf(t, dir, false))
+	require.Equal(t, map[string]string{"app/b.env": armoredOfAge},
+		keysOf(t, filepath.Join(dir, "b.env.age"), false))
+
+	dir = folderOf(t, map[string]string{"a": armoredOfAge, "db/password.age": binaryOfAge})
+	require.Equal(t, map[string]string{"app/a": armoredOfAge, "app/db/password": binaryOfAge},
+		keysOf(t, dir, true))
+}
+
+func TestExpandRefusesWhatItCannotDecrypt(t *testing.T) {
+	for _, c := range []struct{ name, content, pipe string }{
+		{"prod.env", armoredOfAge, "prod.env | apply - app/prod/ --name prod.env --expand"},
+		{"a/b.yml.age", binaryOfAge, "b.yml.age | apply - app/a/b/ --name b.yml --expand"},
+		{"db.yaml", "a: " + valueOfSops, "db.yaml | apply - app/db/ --name db.yaml --expand"},
+		{"a/db.ini", "a = " + valueOfSops, "db.ini | apply - app/a/ --name db.ini`"},
+	} {
+		_, err := readSource(t.Context(), sourceOptions{prefix: "app/", expand: true,
+			path:    folderOf(t, map[string]string{c.name: c.content}),
+			command: func(arguments string) string { return "apply " + arguments }})
+		require.ErrorContains(t, err, c.pipe)
 	}
 }
 

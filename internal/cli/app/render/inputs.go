@@ -19,8 +19,8 @@ type inputs struct {
 	keys  *keyCopy
 	reads map[query]answer // as the cluster has them
 
-	identity *secrets.Identity
-	plain    [][]byte // the values that it has decrypted
+	identity  *secrets.Identity
+	hasSecret bool // it has decrypted a value
 }
 
 // query names a key and all below it, or only those below it.
@@ -42,20 +42,8 @@ func (in *inputs) Tree(ctx context.Context, key string) ([]*client.KeyValue, boo
 		return nil, a.rootDenied, a.err
 	}
 	kvs, err := in.identity.Decrypt(a.kvs)
-	for i, kv := range kvs {
-		if kv != a.kvs[i] {
-			in.plain = append(in.plain, kv.Value)
-		}
-	}
+	in.hasSecret = in.hasSecret || (err == nil && !slices.Equal(kvs, a.kvs))
 	return kvs, a.rootDenied, err
-}
-
-// redact takes the secrets out of the error of a template or a command. in may be nil.
-func (in *inputs) redact(err error) error {
-	if in == nil {
-		return err
-	}
-	return secrets.Redact(err, in.plain)
 }
 
 // Below implements confd.Source.
@@ -113,6 +101,9 @@ func (in *inputs) changed(ctx context.Context) bool {
 	}
 	for q, old := range in.reads {
 		now := q.ask(ctx, in.keys)
+		if isDenied(now.err) && isDenied(old.err) { // the template has done without these keys
+			continue
+		}
 		if now.err != nil || old.err != nil || !slices.EqualFunc(now.kvs, old.kvs, same) {
 			return true
 		}
@@ -139,10 +130,11 @@ func (in *inputs) groups() (groups []loss.Group) {
 	return groups
 }
 
-// failed reports whether some keys are unknown, because a read has failed.
+// failed reports whether some keys are unknown, because a read has failed. A template may do
+// without the keys that its user may not read, so only its own error tells of those.
 func (in *inputs) failed() bool {
 	for _, a := range in.reads {
-		if a.err != nil {
+		if a.err != nil && !isDenied(a.err) {
 			return true
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,8 +20,7 @@ import (
 
 // newIdentity returns the text of an identity, and a function that encrypts for it.
 func newIdentity(t *testing.T) (id string, seal func(plain string) string) {
-	//lint:ignore SA1019 age-keygen makes such keys
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateHybridIdentity()
 	require.NoError(t, err)
 	return key.String(), func(plain string) string {
 		var sealed strings.Builder
@@ -46,26 +46,48 @@ func TestATemplateGetsSecretsAndNoMessageShowsThem(t *testing.T) {
 
 	m.Put(0, "/app/password", seal("bad-hunter3"))
 	_, stderr = m.Run(1, "", line+" --identity "+dir+"/id")
-	require.Contains(t, stderr, "is ***")
+	require.Equal(t, "is bad-hunter3\n", detailsIn(t, stderr))
 	require.NotContains(t, stderr, "hunter")
 	require.Equal(t, "is hunter2", textOf(t, dir, "out/a"))
+
+	m.Put(0, "/app/password", seal("hunter4"))
+	m.OK(line + " --identity " + dir + "/id")
+	left, err := filepath.Glob(dir + "/out/" + OwnFiles + "-failed-*")
+	require.NoError(t, err)
+	require.Empty(t, left)
+}
+
+// detailsIn returns the content of the private file that a message names.
+func detailsIn(t *testing.T, message string) string {
+	name := regexp.MustCompile(`/\S*` + OwnFiles + `-failed-\S*`).FindString(message)
+	require.NotEmpty(t, name, message)
+	require.Equal(t, private.mode, modeOf(t, name))
+	return textOf(t, name)
 }
 
 func TestNoMessageShowsAPartOfASecret(t *testing.T) {
 	m := clitest.Start(t, commands)
 	id, seal := newIdentity(t)
 	m.Put(0, "/app/db", seal("shop:hunter2"))
-	const part = `index (split (getv "/app/db") ":") 1`
-	for _, r := range []files{
-		resource("a", "keys = ['/app']", "{{getv ("+part+")}}"),
-		resource("a", "keys = ['/app']\ncheck_cmd = 'cat {{.src}}; false'", "{{"+part+"}}"),
-		resource("a", "keys = ['/app']\nreload_cmd = 'echo hunter2; false'", "{{"+part+"}}"),
+	const part = `base64Encode (index (split (getv "/app/db") ":") 1)`
+	const encoded = "aHVudGVyMg=="
+	for _, resources := range [][]files{
+		{resource("a", "keys = ['/app']", "{{getv ("+part+")}}")},
+		{resource("a", "keys = ['/app']", "{{items (print `/` ("+part+"))}}")},
+		{resource("a", "keys = ['/app']\ncheck_cmd = 'cat {{.src}}; false'", "{{"+part+"}}")},
+		{resource("a", "keys = ['/app']\nreload_cmd = 'cat DIR/out/a; false'", "{{"+part+"}}")},
+		{resource("a", "keys = ['/app']", "{{"+part+"}}"),
+			resource("b", "check_cmd = 'cat DIR/out/a; false'", "include a")},
 	} {
-		dir := confdir(t, r, files{"id": id})
-		_, stderr := m.Run(1, "", "render --confdir "+dir+" --identity "+dir+"/id")
-		require.Contains(t, stderr, "***")
-		require.NotContains(t, stderr, "hunter")
+		dir := confdir(t, append(resources, files{"id": id})...)
+		stdout, stderr := m.Run(1, "", "render --confdir "+dir+" --identity "+dir+"/id")
+		require.NotContains(t, stdout+stderr, encoded[:6])
+		require.Contains(t, detailsIn(t, stderr), encoded)
 	}
+
+	dir := confdir(t, resource("a", "keys = ['/app']", `{{getv "/app/typo"}}`), files{"id": id})
+	_, stderr := m.Run(1, "", "render --confdir "+dir+" --identity "+dir+"/id")
+	require.Contains(t, stderr, `the key "/app/typo" does not exist`)
 }
 
 func TestASecretGoesIntoNoFileThatEverybodyReads(t *testing.T) {

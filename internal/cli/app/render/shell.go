@@ -30,8 +30,16 @@ func runShell(ctx context.Context, line string) error {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		r.Failure = fmt.Sprintf("it did not end within %v", commandLimit)
 	}
-	return errors.New(r.Failure + output.indented())
+	return &commandError{r.Failure, output}
 }
+
+// commandError is a command that has failed.
+type commandError struct {
+	result string // such as its exit code
+	output tail
+}
+
+func (e *commandError) Error() string { return e.result + e.output.indented() }
 
 // tail keeps the last bytes that it gets.
 type tail struct {

@@ -73,6 +73,9 @@ func (t *templates) update(ctx context.Context, keys *keyCopy, retry bool) (int,
 		// A template may print the time, so it runs only when its own keys have changed.
 		if f.inputs == nil || (retry && f.problem != nil) || f.inputs.changed(ctx) {
 			f.problem = t.updateFile(ctx, f, keys)
+			if f.problem == nil {
+				removeDetails(f.detailsFile(ofUpdate))
+			}
 		} else if f.problem == nil {
 			f.origin.at = keys.follower.Position()
 		}
@@ -93,20 +96,21 @@ func (t *templates) updateFile(ctx context.Context, f *templateFile, keys *keyCo
 		}
 	}
 	content, warnings, err := f.Execute(ctx, f.inputs)
-	if f.inputs.failed() {
+	err = f.concealTemplateError(err)
+	if f.inputs.failed() || isDenied(err) {
 		return err
 	}
 	groups := f.inputs.groups()
 	noKeys := len(groups) > 0 &&
 		!slices.ContainsFunc(groups, func(g loss.Group) bool { return len(g.Used) > 0 })
 	if first && noKeys && len(f.Keys) > 0 && len(f.origin.keys) == 0 {
-		t.app.Note("Warning: %s finds no key at or below %s. The keys of confd begin with a slash. "+
-			"Keys of the v2 API need 'cairn migrate-v2'.", words.Shown(f.Path),
-			words.Shown(strings.Join(f.Keys, ", ")))
+		t.app.Note("Warning: %s finds no key at or below %s. For keys that do not begin "+
+			"with a slash, write none there. Keys of the v2 API need 'cairn migrate-v2'.",
+			words.Shown(f.Path), words.Shown(strings.Join(f.Keys, ", ")))
 	}
 	t.warn(f, warnings)
 	if err != nil {
-		return f.inputs.redact(err)
+		return err
 	}
 
 	dest, err := followLinks(f.Dest)
@@ -159,7 +163,7 @@ func (f *templateFile) access(old *oldFile) access {
 	if old != nil {
 		want = old.access
 	}
-	if len(f.inputs.plain) > 0 {
+	if f.inputs.hasSecret {
 		want = want.forSecret()
 	}
 	if f.Mode != nil {
@@ -191,7 +195,7 @@ func (t *templates) replace(
 		s.discard()
 		return nil
 	}
-	if err := f.prepare(ctx, s); err != nil {
+	if err := t.prepare(ctx, f, s); err != nil {
 		s.discard()
 		return err
 	}
@@ -207,13 +211,13 @@ func (t *templates) replace(
 }
 
 // prepare runs the check, and sets the mark for the reload.
-func (f *templateFile) prepare(ctx context.Context, s *staged) error {
+func (t *templates) prepare(ctx context.Context, f *templateFile, s *staged) error {
 	line, err := f.CheckLine(s.name)
 	if err == nil && line != "" {
-		err = runShell(ctx, line)
+		err = t.concealOutput(runShell(ctx, line), f.detailsFile(ofUpdate))
 	}
 	if err != nil {
-		return fmt.Errorf("its check failed: %w", f.inputs.redact(s.withoutName(err)))
+		return fmt.Errorf("its check failed: %w", s.withoutName(err))
 	}
 	if f.ReloadCmd == "" {
 		return nil
@@ -256,18 +260,16 @@ func (t *templates) reload(ctx context.Context) (problems []error) {
 		err, ran := results[f.ReloadCmd]
 		if !ran {
 			err = runShell(context.WithoutCancel(ctx), f.ReloadCmd)
-			for _, other := range t.files { // the program may read each of the files
-				err = other.inputs.redact(err)
-			}
 			results[f.ReloadCmd] = err
 		}
-		if err != nil {
+		if err := t.concealOutput(err, f.detailsFile(ofReload)); err != nil {
 			problems = append(problems,
 				fmt.Errorf("the reload for %s failed: %w", words.Shown(f.Dest), err))
 			continue
 		}
 		f.owesReload = false
 		_ = os.Remove(f.reloadMark()) // at worst, the next run reloads without need
+		removeDetails(f.detailsFile(ofReload))
 		t.app.Say("Reloaded %s", words.Shown(f.Dest))
 	}
 	return problems

@@ -72,7 +72,7 @@ func TestAClusterWithoutTheKeysEmptiesNoFile(t *testing.T) {
 		files{"out/a": "good"})
 	m.Put(0, "a/x", "1")
 	_, stderr := m.Run(1, "", "render --confdir "+dir)
-	require.Contains(t, stderr, "The keys of confd begin with a slash")
+	require.Contains(t, stderr, "For keys that do not begin with a slash, write none there")
 	require.Contains(t, stderr, "the cluster has none of its keys")
 	require.Equal(t, "good", textOf(t, dir, "out/a"))
 	require.NoError(t, os.Remove(dir+"/out/a"))
@@ -102,4 +102,37 @@ func TestARoleForThePrefixIsEnough(t *testing.T) {
 	m.OK("render --user ann:a /app " + t.TempDir())
 	_, stderr = m.Run(1, "", "render --user ann:a /secret "+t.TempDir())
 	require.Contains(t, stderr, "Name a prefix that its roles cover")
+}
+
+func TestATemplateReachesKeysWithoutASlash(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "shop/web/host", "h", "shop/web/ports/0", "80", "shop/web2/host", "other",
+		"both/x", "bare", "/both/x", "of confd")
+	const all = `{{getv "shop/web/host" "default"}} {{getv "/shop/web/host"}} ` +
+		`{{exists "shop/web/host"}} {{getvs "shop/*/host"}} {{ls "shop/web"}} {{lsdir "shop/web"}} ` +
+		`{{range items "shop/web/ports"}}{{getv .Key}}{{end}}`
+	const want = "h h true [h] [host ports] [ports] 80"
+	dir := confdir(t, resource("a", "keys = ['shop/web']", all),
+		resource("b", "prefix = 'shop/web'\nkeys = ['/']", `{{getv "/host"}}`),
+		resource("c", "keys = ['both']", `{{getv "/both/x"}}`))
+	require.NotContains(t, m.OK("render --confdir "+dir), "Warning")
+	require.Equal(t, files{"a": want, "b": "h", "c": "of confd"}, filesIn(t, dir+"/out"))
+
+	for _, line := range []string{"user add root:r", "user grant-role root root", "user add ann:a",
+		"role add app", "role grant-permission app read shop/web/ --prefix",
+		"role grant-permission app read /empty/ --prefix", "user grant-role ann app",
+		"auth enable"} {
+		m.OK(line)
+	}
+	dir = confdir(t, resource("a", "keys = ['shop/web', 'empty']", all),
+		resource("b", "keys = ['both']", `{{getv "both/x" "default"}}`),
+		resource("c", "keys = ['shop/web']", `{{getv "shop/web/typo"}}`))
+	_, stderr := m.Run(1, "", "render --user ann:a --confdir "+dir)
+	require.Contains(t, stderr, `may read the prefix "both/", or "/both/"`)
+	require.Contains(t, stderr, `the key "shop/web/typo" does not exist`)
+	require.Equal(t, files{"a": want}, filesIn(t, dir+"/out"))
+
+	m.OK("put --user root:r shop/web/ports/0 81")
+	m.Run(1, "", "render --user ann:a --confdir "+dir)
+	require.Equal(t, "h h true [h] [host ports] [ports] 81", textOf(t, dir, "out/a"))
 }

@@ -28,3 +28,25 @@ func TestEachChangeOfAFileHasAnEffect(t *testing.T) {
 	_, err = examine("app/", "")
 	require.ErrorContains(t, err, "no key is below")
 }
+
+func TestAnEncryptedFileIsNoVariable(t *testing.T) {
+	o := options{program: []string{"env"}, prefixes: []string{"app"}, files: []string{"app/f=dir"}}
+	require.NoError(t, o.parseFiles())
+	const ofAge, ofSops = "age-encryption.org/v1\n", "A=ENC[AES256_GCM,data:AA==]"
+	for _, c := range []struct{ key, value, want string }{
+		{"app/prod.env", ofAge, "--files"},
+		{"app/db_password.age", ofAge, "take .age out of its name"},
+		{"app/prod", ofSops, "is a file of sops"},
+		{"app/db.password", ofAge, "give --identity"},
+		{"app/f/prod.env", ofAge, "give --identity"},
+		{"app/f/prod.env", ofSops, ""},
+		{"app/prod.env", "A=1", ""},
+	} {
+		_, err := o.decryptVariables([]*mvccpb.KeyValue{{Key: []byte(c.key), Value: []byte(c.value)}})
+		if c.want == "" {
+			require.NoError(t, err)
+		} else {
+			require.ErrorContains(t, err, c.want)
+		}
+	}
+}

@@ -70,7 +70,7 @@ func (o *options) layersOf(s *rollout.Settings) (layers []layer) {
 func (o *options) variablesOf(s *rollout.Settings) (_ []string, err error) {
 	layers := o.layersOf(s)
 	for i, l := range layers {
-		if layers[i].keys, err = o.identity.Decrypt(l.keys); err != nil {
+		if layers[i].keys, err = o.decryptVariables(l.keys); err != nil {
 			return nil, err
 		}
 	}

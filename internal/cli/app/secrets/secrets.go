@@ -1,5 +1,5 @@
-// Package secrets decrypts the values that users have encrypted with the age command. No error
-// shows a part of a value or of an identity.
+// Package secrets decrypts the values that users have encrypted with the age command, and refuses
+// those of sops. No error shows a part of a value or of an identity.
 package secrets
 
 import (
@@ -8,9 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
-	"strings"
 
 	"filippo.io/age"
 	"filippo.io/age/armor"
@@ -18,11 +16,17 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cairn-kv/cairn/internal/base/agekeys"
 	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
+// Ending is the usual one of a file of age. The plain file has the name without it.
+const Ending = ".age"
+
 const (
 	binaryHeader = "age-encryption.org/v"
+	// sopsValue begins each value that sops has encrypted. Each of its files has one: the checksum.
+	sopsValue = "ENC[AES256_GCM,"
 	// headSize covers the white space that age allows before the header of its text form.
 	headSize = 4096
 	// Each secret has a key exchange of its own. The number does not follow the cores, because a
@@ -38,62 +42,45 @@ func IsEncrypted(value []byte) bool {
 		bytes.HasPrefix(head, []byte(armor.Header))
 }
 
+// HasSops reports whether a text has a value that sops has encrypted. sops leaves the names
+// readable, so its files look like sound settings.
+func HasSops(text []byte) bool { return bytes.Contains(textfile.Decode(text), []byte(sopsValue)) }
+
 func headOf(value []byte) []byte {
 	return bytes.TrimSpace(textfile.Decode(value[:min(len(value), headSize)]))
 }
 
 // Identity has the private keys of --identity. The zero value has none, and refuses each secret.
 type Identity struct {
-	file string
-	keys []age.Identity
+	files []string
+	keys  []age.Identity
 }
 
 // AddFlag adds --identity. Call Load after the flags are parsed.
 func (id *Identity) AddFlag(flags *pflag.FlagSet) {
-	flags.StringVar(&id.file, "identity", "", "decrypt the values that are files of age, with the "+
-		"keys in this `file` of age-keygen")
+	flags.StringArrayVar(&id.files, "identity", nil, "decrypt the values that are files of age, "+
+		"with the keys in this `file` of age-keygen; repeatable")
 }
 
-// Load reads the file of the flag, if there is one.
+// Load reads the files of the flag.
 func (id *Identity) Load() error {
-	if id.file == "" {
-		return nil
-	}
-	if strings.Contains(id.file, "AGE-SECRET-KEY-") { // the error of the system would print it
-		return errors.New("--identity takes the name of a file, not the key itself")
-	}
-	text, err := os.ReadFile(id.file)
-	if err != nil {
-		return fmt.Errorf("--identity: %w", err)
-	}
-	id.keys = nil
-	for i, line := range strings.Split(string(trimLines(text)), "\n") {
-		if line == "" || strings.HasPrefix(line, "#") {
-			continue
+	// A script may give a variable that is set only where there are secrets.
+	id.files, id.keys = slices.DeleteFunc(id.files, func(f string) bool { return f == "" }), nil
+	for _, file := range id.files {
+		keys, err := agekeys.Read(file, "age-keygen -o FILE")
+		if err != nil {
+			return fmt.Errorf("--identity: %w", err)
 		}
-		key, err := age.ParseX25519Identity(line)
-		if err != nil { // it may quote the key
-			return fmt.Errorf("--identity: line %d of %s is no key that begins with "+
-				"AGE-SECRET-KEY-1: make the file with `age-keygen -o FILE`", i+1, id.file)
-		}
-		id.keys = append(id.keys, key)
-	}
-	if len(id.keys) == 0 {
-		return fmt.Errorf("--identity: %s has no key: make one with `age-keygen -o FILE`", id.file)
+		id.keys = append(id.keys, keys...)
 	}
 	return nil
 }
 
-// trimLines removes what editors add to a text.
-func trimLines(text []byte) (out []byte) {
-	for line := range bytes.Lines(textfile.Decode(text)) {
-		out = append(append(out, bytes.TrimSpace(line)...), '\n')
-	}
-	return out
-}
+// HasKeys reports whether the user has given an identity.
+func (id *Identity) HasKeys() bool { return len(id.keys) > 0 }
 
 // Decrypt returns the keys with plain values. It changes none of those that it gets, because their
-// owner may store them.
+// owner may store them. A whole file of sops stays as it is, because its program may decrypt it.
 func (id *Identity) Decrypt(kvs []*mvccpb.KeyValue) ([]*mvccpb.KeyValue, error) {
 	kvs = slices.Clone(kvs)
 	errs := make([]error, len(kvs))
@@ -110,6 +97,12 @@ func (id *Identity) Decrypt(kvs []*mvccpb.KeyValue) ([]*mvccpb.KeyValue, error) 
 	if decrypting.Wait() != nil {
 		return nil, cmp.Or(errs...) // the first key, so that each try has the same message
 	}
+	for _, kv := range kvs {
+		if bytes.HasPrefix(kv.Value, []byte(sopsValue)) { // nobody can decrypt it without its file
+			return nil, fmt.Errorf("the key %q is encrypted with sops: store the output of "+
+				"`sops -d` with `cairn apply --expand`, and delete what is left of sops", kv.Key)
+		}
+	}
 	return kvs, nil
 }
 
@@ -123,12 +116,12 @@ func (id *Identity) decryptKey(kv *mvccpb.KeyValue) (*mvccpb.KeyValue, error) {
 }
 
 func (id *Identity) decrypt(value []byte) (plain []byte, _ error) {
-	if len(id.keys) == 0 {
+	if !id.HasKeys() {
 		return nil, errors.New("is encrypted with age: give --identity FILE")
 	}
 	var in io.Reader = bytes.NewReader(value)
 	if bytes.HasPrefix(headOf(value), []byte(armor.Header)) {
-		in = armor.NewReader(bytes.NewReader(trimLines(value)))
+		in = armor.NewReader(bytes.NewReader(agekeys.TrimLines(value)))
 	}
 	in, err := age.Decrypt(in, id.keys...)
 	if err == nil {
@@ -137,7 +130,7 @@ func (id *Identity) decrypt(value []byte) (plain []byte, _ error) {
 	switch _, isForOthers := errors.AsType[*age.NoIdentityMatchError](err); {
 	case isForOthers:
 		return nil, fmt.Errorf("is not encrypted for this identity: encrypt it again, also for "+
-			"the recipient that `age-keygen -y %s` prints", id.file)
+			"the recipient that `age-keygen -y %s` prints", id.files[0])
 	case err != nil: // it may quote the value
 		return nil, errors.New("is a damaged file of age: encrypt it again with `age --armor`")
 	case IsEncrypted(plain):

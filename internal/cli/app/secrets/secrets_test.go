@@ -12,25 +12,31 @@ import (
 
 	"filippo.io/age"
 	"filippo.io/age/armor"
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/text/encoding/unicode"
 )
 
-func load(t *testing.T, text string) (*Identity, error) {
-	id := &Identity{file: filepath.Join(t.TempDir(), "id")}
-	require.NoError(t, os.WriteFile(id.file, []byte(text), 0o600))
+// load gives --identity a file for each text.
+func load(t *testing.T, texts ...string) (*Identity, error) {
+	id, flags := new(Identity), pflag.NewFlagSet("", pflag.ContinueOnError)
+	id.AddFlag(flags)
+	for _, text := range texts {
+		file := filepath.Join(t.TempDir(), "id,1")
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		require.NoError(t, flags.Set("identity", file))
+	}
 	return id, id.Load()
 }
 
-func newKey(t *testing.T) *age.X25519Identity {
-	//lint:ignore SA1019 age-keygen makes such keys
-	key, err := age.GenerateX25519Identity()
+func newKey(t testing.TB) *age.HybridIdentity {
+	key, err := age.GenerateHybridIdentity()
 	require.NoError(t, err)
 	return key
 }
 
-func seal(t testing.TB, key *age.X25519Identity, plain string) (binary, text string) {
+func seal(t testing.TB, key *age.HybridIdentity, plain string) (binary, text string) {
 	fill := func(w io.WriteCloser, content string) {
 		_, err := io.WriteString(w, content)
 		require.NoError(t, errors.Join(err, w.Close()))
@@ -99,31 +105,33 @@ func TestManySecretsKeepTheirKeysAndTheFirstBadOneIsNamed(t *testing.T) {
 	require.ErrorContains(t, err, `the key "7" is not encrypted for this identity`)
 }
 
-func TestABadIdentityIsNotShown(t *testing.T) {
-	key := newKey(t).String()
-	_, err := load(t, "# a\n"+key[:len(key)-1])
-	require.ErrorContains(t, err, "line 2")
-	require.NotContains(t, err.Error(), key[16:30])
-	_, err = load(t, "# a\n")
+func TestSeveralIdentitiesAddUp(t *testing.T) {
+	first, second := newKey(t), newKey(t)
+	id, err := load(t, first.String(), second.String())
+	require.NoError(t, err)
+	for _, key := range []*age.HybridIdentity{first, second} {
+		sealed, _ := seal(t, key, "hunter2")
+		plain, err := id.Decrypt([]*mvccpb.KeyValue{{Value: []byte(sealed)}})
+		require.NoError(t, err)
+		require.Equal(t, "hunter2", string(plain[0].Value))
+	}
+
+	_, err = load(t, first.String(), "# a\n")
 	require.ErrorContains(t, err, "has no key")
-	require.EqualError(t, (&Identity{file: key}).Load(),
-		"--identity takes the name of a file, not the key itself")
+	require.NoError(t, (&Identity{files: []string{""}}).Load())
 }
 
-func TestRedactTakesOutEachLine(t *testing.T) {
-	plain := [][]byte{[]byte("abc\n\n d\"e\n"), []byte("abcdef")}
-	require.EqualError(t, Redact(errors.New(`1 abcdef "d\"e" abc`), plain), `1 *** "***" ***`)
-	require.Same(t, io.EOF, Redact(io.EOF, plain))
-
-	plain = [][]byte{[]byte("url: db://shop:hunter2@host\n")}
-	require.EqualError(t, Redact(errors.New(`ter2@host: bad "hunter2"`), plain), `***: bad "***"`)
+func TestAValueOfSopsIsRefusedAndItsWholeFileIsNot(t *testing.T) {
+	const value = "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]"
+	_, err := new(Identity).Decrypt([]*mvccpb.KeyValue{{Key: []byte("a"), Value: []byte(value)}})
+	require.ErrorContains(t, err, `the key "a" is encrypted with sops`)
+	_, err = new(Identity).Decrypt([]*mvccpb.KeyValue{{Value: []byte("a: " + value)}})
+	require.NoError(t, err)
 }
 
 func FuzzNoSecretPassesUndecrypted(f *testing.F) {
-	//lint:ignore SA1019 age-keygen makes such keys
-	key, err := age.GenerateX25519Identity()
-	require.NoError(f, err)
-	id := &Identity{keys: []age.Identity{key}}
+	key := newKey(f)
+	id := &Identity{files: []string{"id"}, keys: []age.Identity{key}}
 	binary, text := seal(f, key, "hunter2")
 	f.Add([]byte(binary))
 	f.Add([]byte(text))
@@ -132,7 +140,5 @@ func FuzzNoSecretPassesUndecrypted(f *testing.F) {
 		if plain, err := id.Decrypt([]*mvccpb.KeyValue{{Value: value}}); err == nil {
 			require.False(t, IsEncrypted(plain[0].Value))
 		}
-		shown := Redact(errors.New(string(value)), [][]byte{value, []byte("a:hunter2")})
-		require.NotContains(t, shown.Error(), "hunter2")
 	})
 }

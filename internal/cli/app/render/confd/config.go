@@ -25,6 +25,8 @@ type Resource struct {
 	GID       int          // as UID
 	ReloadCmd string
 
+	// bare has those of Keys that the file writes without the slash at their start.
+	bare    map[string]bool
 	src     string
 	prefix  string
 	check   *template.Template
@@ -131,8 +133,13 @@ func loadResource(file, templates string, s settings) (*Resource, error) {
 	r := &Resource{Path: file, Dest: t.Dest, UID: t.UID, GID: t.GID, ReloadCmd: t.ReloadCmd,
 		src:    filepath.Join(templates, t.Src),
 		prefix: "/" + strings.TrimPrefix(cmp.Or(s.Prefix, t.Prefix), "/")}
+	r.bare = map[string]bool{}
 	for _, key := range t.Keys {
-		r.Keys = append(r.Keys, path.Join(r.prefix, key))
+		whole := path.Join(r.prefix, key)
+		r.Keys = append(r.Keys, whole)
+		if whole != "/" && !strings.HasPrefix(cmp.Or(s.Prefix, t.Prefix, key), "/") {
+			r.bare[whole] = true
+		}
 	}
 	err := lookUpOwners(r, t.Owner, t.Group)
 	if err == nil && t.Mode != "" {

@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"text/template"
 
 	"github.com/cairn-kv/cairn/client"
@@ -49,7 +52,29 @@ func (r *Resource) Execute(
 	}
 	var out boundedBuffer
 	err = t.Execute(&out, nil)
+	if failure, ok := errors.AsType[template.ExecError](err); ok {
+		err = &TemplateError{failure, text}
+	}
 	return out.content.Bytes(), slices.Sorted(maps.Keys(s.warnings)), cmp.Or(ctx.Err(), err)
+}
+
+// TemplateError is a template that has failed while it ran. Its text may have any value.
+type TemplateError struct {
+	template.ExecError
+	source []byte
+}
+
+var placeOfError = regexp.MustCompile(`^template: .*?:\d+:\d+`)
+
+// Place returns the name of the template, the line and the column. It has no value.
+func (e *TemplateError) Place() string {
+	return cmp.Or(placeOfError.FindString(e.Error()), "template: "+e.Name)
+}
+
+// HasNoValue reports whether the text is only about a key that the template itself spells out.
+func (e *TemplateError) HasNoValue() bool {
+	missing, ok := errors.AsType[*missingKeyError](e.Err)
+	return ok && bytes.Contains(e.source, []byte(strconv.Quote(missing.key)))
 }
 
 type boundedBuffer struct{ content bytes.Buffer }

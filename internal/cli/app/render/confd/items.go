@@ -11,6 +11,7 @@ import (
 // items returns the items of a list in their order. No function of confd does: getvs sorts by
 // value, and gets and ls put 10 before 2. An item that has keys below it has no Value.
 func (s *keySet) items(list string) (Pairs, error) {
+	list = s.spelled(list)
 	start, folders := strings.TrimSuffix(list, "/")+"/", keySet{pairs: s.folders}
 	byNumber := map[int]Pair{}
 	for _, p := range slices.Concat(folders.beginningWith(start), s.beginningWith(start)) {

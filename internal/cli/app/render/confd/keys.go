@@ -34,21 +34,26 @@ type keySet struct {
 	// an empty list, and Consul for each folder. They are no values.
 	folders []Pair   // sorted
 	denied  []string // keys of the resource that the user may not read
+	bare    []string // those of roots whose keys have no slash at their start in the cluster
 }
 
 func (r *Resource) readKeys(ctx context.Context, source Source) (*keySet, error) {
 	s := &keySet{prefix: r.prefix, roots: r.Keys}
 	for _, root := range r.Keys {
-		kvs, rootDenied, err := source.Tree(ctx, root)
+		found, err := readTree(ctx, source, root, r.bare[root])
 		if err != nil {
 			return nil, err
 		}
-		if rootDenied {
+		kvs := found.kvs
+		if found.isBare {
+			s.bare = append(s.bare, root)
+		}
+		if found.rootDenied {
 			s.denied = append(s.denied, s.nameOf(root))
 		}
 		s.pairs = slices.Grow(s.pairs, len(kvs))
 		for _, kv := range kvs {
-			p := Pair{s.nameOf(string(kv.Key)), string(kv.Value)}
+			p := Pair{s.nameOf(found.keyOf(kv)), string(kv.Value)}
 			if p.Value == "" && bytes.HasSuffix(kv.Key, []byte("/")) {
 				s.folders = append(s.folders, p)
 			} else {
@@ -65,6 +70,15 @@ func (r *Resource) readKeys(ctx context.Context, source Source) (*keySet, error)
 
 func (s *keySet) nameOf(key string) string {
 	return path.Clean("/" + strings.TrimLeft(strings.TrimPrefix(key, s.prefix), "/"))
+}
+
+// spelled takes an argument of a template. If the keys have no slash at their start, the template
+// needs none. Otherwise it does, as with confd.
+func (s *keySet) spelled(key string) string {
+	if len(s.bare) > 0 && !strings.HasPrefix(key, "/") {
+		return "/" + key
+	}
+	return key
 }
 
 func (s *keySet) functions() template.FuncMap {
@@ -89,6 +103,7 @@ func (s *keySet) beginningWith(start string) []Pair {
 
 // exists fails for a key that the user may not read: a default must not stand in for its value.
 func (s *keySet) exists(key string) (bool, error) {
+	key = s.spelled(key)
 	if slices.Contains(s.denied, key) {
 		return false, fmt.Errorf("%w: this user may not read the key %q",
 			rpctypes.ErrPermissionDenied, path.Join(s.prefix, key))
@@ -97,12 +112,24 @@ func (s *keySet) exists(key string) (bool, error) {
 	return found, nil
 }
 
+// missingKeyError has no other text of a template than the key.
+type missingKeyError struct {
+	error
+	key string // as the template gives it
+}
+
 func (s *keySet) get(key string) (Pair, error) {
-	if i, found := s.search(key); found {
+	if i, found := s.search(s.spelled(key)); found {
 		return s.pairs[i], nil
 	}
+	return Pair{}, &missingKeyError{s.whyMissing(s.spelled(key)), key}
+}
+
+func (e *missingKeyError) Unwrap() error { return e.error }
+
+func (s *keySet) whyMissing(key string) error {
 	if _, err := s.exists(key); err != nil {
-		return Pair{}, err
+		return err
 	}
 	whole := path.Join(s.prefix, key)
 	covers := func(root string) bool {
@@ -110,11 +137,13 @@ func (s *keySet) get(key string) (Pair, error) {
 	}
 	switch {
 	case key != path.Clean("/"+key):
-		return Pair{}, fmt.Errorf("write the key %q as %q", key, path.Clean("/"+key))
+		return fmt.Errorf("write the key %q as %q", key, path.Clean("/"+key))
 	case !slices.ContainsFunc(s.roots, covers):
-		return Pair{}, fmt.Errorf("add %q to the keys in the file of conf.d", key)
+		return fmt.Errorf("add %q to the keys in the file of conf.d", key)
+	case slices.ContainsFunc(s.bare, covers):
+		whole = whole[1:]
 	}
-	return Pair{}, fmt.Errorf("the key %q does not exist", whole)
+	return fmt.Errorf("the key %q does not exist", whole)
 }
 
 func (s *keySet) getv(key string, fallback ...string) (string, error) {
@@ -128,6 +157,7 @@ func (s *keySet) getv(key string, fallback ...string) (string, error) {
 }
 
 func (s *keySet) gets(pattern string) (Pairs, error) {
+	pattern = s.spelled(pattern)
 	literal := pattern
 	if i := strings.IndexAny(pattern, `*?[\`); i >= 0 {
 		literal = pattern[:i]
@@ -161,6 +191,7 @@ func (s *keySet) getvs(pattern string) ([]string, error) {
 // ls returns the names of the keys and folders in a folder, and its own name if it is a key. For
 // "/", confd leaves out the folders.
 func (s *keySet) ls(dir string) []string {
+	dir = s.spelled(dir)
 	names, clean := []string{}, path.Clean(dir)
 	if _, found := s.search(dir); found {
 		names = append(names, path.Base(dir))
@@ -178,6 +209,7 @@ func (s *keySet) ls(dir string) []string {
 
 // lsdir returns the names of the folders in a folder. For "/", confd finds none.
 func (s *keySet) lsdir(dir string) []string {
+	dir = s.spelled(dir)
 	names, start := []string{}, path.Clean(dir)+"/"
 	for _, p := range s.beginningWith(start) {
 		name, _, isFolder := strings.Cut(p.Key[len(start):], "/")

@@ -32,6 +32,15 @@ func loadKeyring(file string) (keyring, error) {
 	return keyring(entities), err
 }
 
+// UsesKeyring reports whether the template may decrypt values with secret_keyring.
+func (r *Resource) UsesKeyring() bool {
+	if r.keyring == nil {
+		return false
+	}
+	text, err := os.ReadFile(r.src)
+	return err != nil || strings.Contains(string(text), "cget")
+}
+
 // functions returns the twins of get, gets, getv and getvs that decrypt.
 func (k keyring) functions(keys *keySet) template.FuncMap {
 	cget := func(key string) (Pair, error) {
