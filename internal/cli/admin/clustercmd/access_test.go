@@ -1,7 +1,9 @@
 package clustercmd
 
 import (
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,4 +30,41 @@ func TestTheVariablesOfAClientNameNothingOfTheAdministrator(t *testing.T) {
 	text := filesHere(t)[filepath.FromSlash("clients/web/client.env")]
 	require.Contains(t, text, "ETCDCTL_ENDPOINTS=https://db:2379\n")
 	require.NotContains(t, text, "root")
+}
+
+func TestReadIsRefusedOnlyWhereAPrefixWouldWrite(t *testing.T) {
+	for pair, refused := range map[[2]string]bool{
+		{"web", "web"}: true, {"web/", "web"}: true, {"web", "web/a"}: true,
+		{"web", "web.failed/"}: true, {"web", "web-config"}: false, {"web/a", "web"}: false,
+		{"web.failed/", "web"}: true,
+	} {
+		s := clusterSetup{prefixes: pair[:1], readPrefixes: pair[1:]}
+		require.Equal(t, refused, s.checkAccesses() != nil, pair)
+	}
+}
+
+func TestRenewGivesEachClientVariablesThatAllReadersTake(t *testing.T) {
+	s, _ := threeFolders(t)
+	require.NoError(t, s.dir.AddClient("web", "", nil))
+	root, web := filepath.FromSlash("clients/root/client.env"),
+		filepath.FromSlash("clients/web/client.env")
+	fresh := filesHere(t)
+	const ofEarlierRelease = `# In bash: . FOLDER/client.env    In another shell: cd FOLDER && . ./client.env
+cairn_folder=$(CDPATH= cd -- "$(dirname -- "${BASH_SOURCE:-.}")" >/dev/null && pwd)
+export ETCDCTL_CACERT="$cairn_folder/ca.crt"
+export ETCDCTL_CERT="$cairn_folder/client.crt"
+export ETCDCTL_KEY="$cairn_folder/client.key"
+unset cairn_folder
+export ETCDCTL_ENDPOINTS='https://[::1]:1'
+OWN=1`
+	require.NoError(t, os.WriteFile(web, []byte(ofEarlierRelease), 0o600))
+	require.NoError(t, os.Remove(root))
+	paths, _, _ := strings.Cut(fresh[web], "ETCDCTL_ENDPOINTS=")
+
+	for range 2 {
+		_, err := s.dir.Renew()
+		require.NoError(t, err)
+		require.Equal(t, fresh[root], filesHere(t)[root])
+		require.Equal(t, paths+"OWN=1\nETCDCTL_ENDPOINTS=https://[::1]:1\n", filesHere(t)[web])
+	}
 }

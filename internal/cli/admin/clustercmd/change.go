@@ -18,7 +18,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/admin/clusterdir"
 	"github.com/cairn-kv/cairn/internal/cli/etcd/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 // setupWithin is long enough for members that are just starting.
@@ -52,119 +51,6 @@ func (s *clusterSetup) asAdmin(
 			"To find the cause:%s", frame.WithReason(c, err), s.withSettings("cairn doctor"))
 	}
 	return err
-}
-
-// ensureUser gives a role to a user, and creates the two if they are missing.
-func ensureUser(ctx context.Context, c *client.Client, user, password, role string) error {
-	_, err := c.UserAddWithOptions(ctx, user, password,
-		&client.UserAddOptions{NoPassword: password == ""})
-	if password != "" && errors.Is(err, rpctypes.ErrUserAlreadyExist) {
-		return fmt.Errorf("the user %s exists, and keeps its password: choose another name, or "+
-			`leave out --with-password. "cairn user passwd" changes a password`, user)
-	}
-	if err != nil && !errors.Is(err, rpctypes.ErrUserAlreadyExist) {
-		return err
-	}
-	if _, err = c.RoleAdd(ctx, role); err != nil && !errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
-		return err
-	}
-	_, err = c.UserGrantRole(ctx, user, role)
-	return err
-}
-
-// grant lets a user use the prefixes. The role has a name of its own, because a role
-// with the user's name may exist, and belong to others.
-func (s *clusterSetup) grant(ctx context.Context, user, password string) error {
-	role := rolePrefix + user
-	return s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
-		status, err := c.AuthStatus(ctx)
-		if err != nil {
-			return err
-		}
-		if !status.Enabled {
-			return fmt.Errorf("authentication is off, so the certificate would allow everything. "+
-				"First run: cairn cluster init %s", s.word())
-		}
-		if err := s.checkUnused(ctx, c, user, role); err != nil {
-			return err
-		}
-		if err := ensureUser(ctx, c, user, password, role); err != nil {
-			return err
-		}
-		for _, a := range s.accesses() {
-			permission, verbs := a.permission()
-			// "run" writes the records of the services below the prefix, and CI reads them.
-			for _, p := range []string{a.prefix, keylayout.RecordRoot + a.prefix} {
-				end := client.GetPrefixRangeEnd(p)
-				if _, err := c.RoleGrantPermission(ctx, role, p, end, permission); err != nil {
-					return err
-				}
-			}
-			s.Line("The role %s lets the user %s %s the prefix %q.", role, user, verbs, a.prefix)
-		}
-		s.Line("It also covers the records of the services there, below %q.", keylayout.RecordRoot)
-		s.keepCurrent(ctx, c, "")
-		return nil
-	})
-}
-
-const rolePrefix = "client-"
-
-func errDeleted(user string) error {
-	return fmt.Errorf("the user %s was deleted, and its old certificate would work again: "+
-		"choose another name", user)
-}
-
-// checkNotDeleted knows a deleted user by the role that it has left. It waits only briefly, because
-// a certificate can be made before the cluster runs.
-func (s *clusterSetup) checkNotDeleted(ctx context.Context, user string) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	deleted := false
-	if err := s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
-		_, err := c.UserGet(ctx, user)
-		if errors.Is(err, rpctypes.ErrUserNotFound) {
-			_, err = c.RoleGet(ctx, rolePrefix+user)
-			deleted = err == nil
-		}
-		return err
-	}); err != nil && !errors.Is(err, rpctypes.ErrRoleNotFound) {
-		s.Line("Warning: the cluster could not be asked whether %s is a deleted user.", user)
-	}
-	if deleted {
-		return errDeleted(user)
-	}
-	return nil
-}
-
-// checkUnused makes sure that a new certificate gets only the prefixes, and that the certificate
-// of a deleted user stays useless. It accepts what an earlier try has left.
-func (s *clusterSetup) checkUnused(ctx context.Context, c client.Auth, user, role string) error {
-	u, noUser := c.UserGet(ctx, user)
-	if noUser != nil && !errors.Is(noUser, rpctypes.ErrUserNotFound) {
-		return noUser
-	}
-	more := fmt.Errorf("the user %s has other permissions: choose another name, "+
-		"or leave out --prefix for a certificate with all of them", user)
-	if noUser == nil && len(u.Roles) > 0 && !slices.Equal(u.Roles, []string{role}) {
-		return more
-	}
-	r, err := c.RoleGet(ctx, role)
-	switch {
-	case errors.Is(err, rpctypes.ErrRoleNotFound):
-		return nil
-	case err != nil:
-		return err
-	case noUser != nil:
-		return errDeleted(user)
-	}
-	for _, p := range r.Perm {
-		// The role also serves older certificates, which must neither gain nor lose a right.
-		if !slices.ContainsFunc(s.accesses(), func(a access) bool { return a.gives(p) }) {
-			return more
-		}
-	}
-	return nil
 }
 
 func (s *clusterSetup) addSpare(

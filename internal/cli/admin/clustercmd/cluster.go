@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -55,7 +56,13 @@ func Command() *cobra.Command {
 		"Add a member to the running cluster, and write its files")
 	add.Flags().BoolVar(&s.spare, "spare", false,
 		"let the member wait without data, and replace a voter that is gone")
-	client := s.command("client DIR NAME", 2, s.client, "Write a certificate for the user NAME")
+	client := s.command("client DIR NAME", 2, s.client,
+		"Write a certificate for the user NAME, or give that client further prefixes")
+	client.Long = `Writes a folder with a certificate for the user NAME. If that client exists, it keeps
+its certificate, and gets the prefixes in addition to those that it has.
+
+The prefix app/ means the keys in that folder. app also means the key, the queue and
+the job of that name. Neither opens app2/.`
 	client.Flags().StringArrayVar(&s.prefixes, "prefix", nil,
 		"also create the user, who may read and write the keys with this `prefix`; repeatable")
 	client.Flags().StringArrayVar(&s.readPrefixes, "read", nil,
@@ -146,11 +153,14 @@ func (s *clusterSetup) client(ctx context.Context, args []string) error {
 	if err := s.checkAccesses(); err != nil {
 		return err
 	}
+	if len(s.accesses()) > 0 && name != clusterdir.Admin && slices.Contains(s.dir.Clients(), name) {
+		return s.addPrefixes(ctx, name)
+	}
 	password := ""
 	if s.withPassword {
 		password = rand.Text()
 	}
-	commit := func() error { return s.grant(ctx, name, password) }
+	commit := func() error { return s.grant(ctx, name, password, false) }
 	if len(s.accesses()) == 0 {
 		if s.withPassword {
 			return errors.New(`--with-password needs --prefix. Or create the user with "cairn user add"`)
@@ -174,11 +184,27 @@ func (s *clusterSetup) client(ctx context.Context, args []string) error {
 	s.Line("  --endpoints %s --cacert ca.crt --cert client.crt --key client.key",
 		s.shell.Word(strings.Join(endpoints, ",")))
 	s.Line("A shell gets the same from: . ./%s", clusterdir.ClientSettings)
+	s.Line("So do EnvironmentFile= and --env-file, if the folder is %s.",
+		clusterdir.InstalledClient(name))
 	if s.withPassword {
 		s.Line("Over HTTP, it also logs in, with the content of the file %s.", clusterdir.PasswordFile)
 	} else {
 		s.Line("The certificate names the user for gRPC only. For HTTP, see --with-password.")
 	}
+	return nil
+}
+
+// addPrefixes is "cluster client" for a client that exists.
+func (s *clusterSetup) addPrefixes(ctx context.Context, name string) error {
+	if s.withPassword {
+		return fmt.Errorf("the client %s exists, and keeps its password, or stays without one: "+
+			"choose another name, or leave out --with-password", name)
+	}
+	if err := s.grant(ctx, name, "", true); err != nil {
+		return err
+	}
+	s.Line("The client %s exists. It keeps its certificate and its other permissions, and needs "+
+		"no new files.", name)
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 )
 
 func (s *clusterSetup) renew(ctx context.Context, _ []string) error {
+	s.leaveOutDeleted(ctx)
 	if s.rotates {
 		return s.rotate(clusterdir.RotationStep(s.rotationStep))
 	}

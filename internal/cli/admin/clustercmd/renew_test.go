@@ -61,10 +61,9 @@ func TestRenewFollowsTheAddressesOfTheFolders(t *testing.T) {
 	}
 	require.Error(t, verifyPair(files, "a/server", files["ca/ca.crt"], "a"))
 	require.Contains(t, files["a/backup.env"], "=https://b:2379\n")
-	for _, name := range []string{"admin.env", "clients/root/client.env"} {
-		require.Contains(t, files[filepath.FromSlash(name)],
-			"='https://b:2379,https://[fd00::1]:2379,https://c:3000'")
-	}
+	const endpoints = "https://b:2379,https://[fd00::1]:2379,https://c:3000"
+	require.Contains(t, files["admin.env"], "='"+endpoints+"'")
+	require.Contains(t, files[filepath.FromSlash("clients/root/client.env")], "="+endpoints+"\n")
 
 	listed := func(members string) (all []*pb.Member) {
 		for _, text := range strings.Fields(members) {

@@ -96,12 +96,15 @@ func withHosts(c x509.Certificate, hosts ...string) x509.Certificate {
 	return c
 }
 
-// Certificates returns the paths of all certificates inside of the directory.
+// Certificates returns the paths of all certificates inside of the directory, but for those of
+// DeletedClients.
 func (d *Dir) Certificates() []string {
 	// Glob fails only for an invalid pattern.
 	names, _ := fs.Glob(os.DirFS(d.root), "*/*.crt")
 	clients, _ := fs.Glob(os.DirFS(d.root), clientsFolder+"/*/*.crt")
-	return append(names, clients...)
+	return append(names, slices.DeleteFunc(clients, func(name string) bool {
+		return slices.Contains(d.DeletedClients, filepath.Base(filepath.Dir(name)))
+	})...)
 }
 
 // readCertificates returns them by their absolute paths.
@@ -161,6 +164,12 @@ func (d *Dir) Renew() ([]Move, error) {
 	// The certificates come last: after an interruption, they still show who moves.
 	if err := d.writeMoves(moves); err != nil {
 		return nil, err
+	}
+	admin, err := os.ReadFile(d.Path(AdminSettings))
+	if err == nil { // the certificates need no such file
+		if err := d.updateClientEnvs(out, admin, false); err != nil {
+			return nil, err
+		}
 	}
 	return moves, out.replace()
 }

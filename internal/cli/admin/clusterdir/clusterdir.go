@@ -44,6 +44,8 @@ type Dir struct {
 	// KeepShortClients keeps Renew from lengthening the lifetime of clients other than Admin.
 	KeepShortClients bool
 	Local            bool // members run from their folders, without the package
+	// DeletedClients get no new files from Renew and Rotate.
+	DeletedClients []string
 
 	root      string
 	autopilot bool
@@ -97,7 +99,8 @@ func (d *Dir) Create(path string, members []Member) error {
 			return err
 		}
 	}
-	out[d.Path(clientsFolder, Admin, ClientSettings)] = clientEnv(out[d.Path(AdminSettings)])
+	out[d.Path(clientsFolder, Admin, ClientSettings)] =
+		clientEnv(Admin, nil, out[d.Path(AdminSettings)])
 	if err := d.client(out, Admin); err != nil {
 		return err
 	}
@@ -162,7 +165,7 @@ func (d *Dir) AddClient(name, password string, commit func() error) error {
 	if err != nil {
 		return err
 	}
-	out := files{d.Path(clientsFolder, name, ClientSettings): clientEnv(admin)}
+	out := files{d.Path(clientsFolder, name, ClientSettings): clientEnv(name, nil, admin)}
 	if password != "" {
 		out[d.Path(clientsFolder, name, PasswordFile)] = []byte(password)
 	}

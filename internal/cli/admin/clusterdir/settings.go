@@ -235,8 +235,9 @@ func (d *Dir) setEndpoints(all, ofMembers []string) (changed bool, _ error) {
 	if spares != nil || oldSpares != nil { // an empty list replaces the one that a shell has
 		lines += "\n" + sparesAre + words.POSIX.Word(strings.Join(spares, ","))
 	}
-	out := files{d.Path(AdminSettings): withEndpoints(old, lines)}
-	if err := d.setClientEndpoints(out, lines); err != nil {
+	admin := endpointsLine.ReplaceAllLiteral(sparesLine.ReplaceAll(old, nil), []byte(lines))
+	out := files{d.Path(AdminSettings): admin}
+	if err := d.updateClientEnvs(out, admin, true); err != nil {
 		return false, err
 	}
 	return true, out.replace()
