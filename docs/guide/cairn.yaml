@@ -397,8 +397,8 @@ peer-transport-security:
 #metrics: basic
 
 # Number of key prefixes whose sizes and rates appear in the metrics, at most 500. The largest
-# prefixes are chosen. It also adds services, jobs and queues. Everybody who reaches /metrics then
-# sees their names.
+# prefixes are chosen. It also adds each service, job and queue by name. Everybody who reaches
+# /metrics then sees these names.
 #metrics-prefixes: 0
 
 # Record rates, growth and events in memory, for `cairn top` and the web console. With false, the

@@ -3,6 +3,7 @@ package flags
 import (
 	"cmp"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -45,6 +46,28 @@ func (p *parser) readFile(name string) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
+}
+
+// noteVoid names each flag and variable that is ignored for a file. A value may be a secret.
+func (p *parser) noteVoid(file string, fs *flag.FlagSet, env map[string]string) {
+	given := map[string]bool{}
+	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	for _, o := range p.options {
+		advice := "write it into the file, or remove it"
+		if o.flagOnly {
+			advice = "remove it"
+		}
+		note := func(name string) {
+			p.note(slog.LevelWarn, name+" has no effect beside a configuration file: "+advice,
+				"key", strings.Join(o.path, "."), "path", file)
+		}
+		if given[o.name] {
+			note("--" + o.name)
+		}
+		if env[o.variable()] != "" {
+			note(o.variable())
+		}
+	}
 }
 
 func parseYAML(name string, text []byte) (*yaml.Node, error) {

@@ -118,14 +118,10 @@ func parseBelow(root string, args, environ []string, out io.Writer) (*Options, e
 	*file = cmp.Or(*file, env[variable("config-file")])
 	dirFromVariable := *file == "" && env[variable("data-dir")] != ""
 	var err error
-	forcedByFlag := p.result.Config.ForceNewCluster
 	if *file != "" {
 		p = newParser()
 		err = p.readFile(*file)
-		if forcedByFlag || env[variable("force-new-cluster")] == "true" {
-			p.note(slog.LevelWarn, "--force-new-cluster has no effect beside a configuration "+
-				"file: write \"force-new-cluster: true\" into the file", "path", *file)
-		}
+		p.noteVoid(*file, fs, env)
 	} else {
 		err = cmp.Or(p.readVariables(env), p.readDefaults(environ))
 	}

@@ -309,8 +309,8 @@ func (t *table) logs(c *config.Config) {
 		"Metrics to serve: basic, or extensive, which adds histograms of the duration of calls.")
 	t.add("metrics-prefixes", number(&c.MetricsPrefixes),
 		"Number of key prefixes whose sizes and rates appear in the metrics, at most 500. "+
-			"The largest prefixes are chosen. It also adds services, jobs and queues. Everybody "+
-			"who reaches /metrics then sees their names.")
+			"The largest prefixes are chosen. It also adds each service, job and queue by name. "+
+			"Everybody who reaches /metrics then sees these names.")
 	t.add("inspect", boolean(&c.Inspect),
 		"Record rates, growth and events in memory, for `cairn top` and the web console. "+
 			"With false, the member records none of these, so both lack them.")
