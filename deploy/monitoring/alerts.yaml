@@ -150,7 +150,8 @@ groups:
           summary: "{{ $labels.instance }} has opened {{ $value | humanizePercentage }} of the files that it may open"
           description: "Each connection is a file. When none is left, clients lose connections. Raise the limit (`ulimit -n`, or LimitNOFILE in the unit file), or find the client with too many connections."
 
-  # These need --metrics-prefixes.
+  # With --metrics-prefixes, each program has an alert with its name. Without, each kind of problem
+  # has one, with the number of programs.
   - name: cairn-programs
     rules:
       # All members report the same problems, and this makes one series of each. While no member
@@ -158,6 +159,10 @@ groups:
       - record: cairn:program_problem
         expr: >-
           max by (job, namespace, cluster, name, problem) (cairn_program_problem{job=~".*etcd.*"})
+          or (
+            max by (job, namespace, cluster, problem) (cairn_programs_with_problem{job=~".*etcd.*"}) > 0
+            unless on (job, namespace, cluster, problem) cairn_program_problem
+          )
           or (cairn:program_problem unless on (job, namespace, cluster) cairn_programs_known == 1)
           and on (job, namespace, cluster) last_over_time(cairn_programs_known[1h])
 
@@ -167,7 +172,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The service {{ $labels.name }} has lost instances: {{ $value }}"
+          summary: "{{ if $labels.name }}The service {{ $labels.name }} has lost instances: {{ $value }}{{ else }}Services that have lost instances: {{ $value }}{{ end }}"
           description: "They are unhealthy, have crashed or have vanished. `cairn doctor` names the machine and the cause, and says how to forget one that is gone for good."
 
       - alert: CairnRolloutHalted
@@ -176,7 +181,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "New settings of {{ $labels.name }} have failed, so its rollout has halted"
+          summary: "{{ if $labels.name }}The rollout of {{ $labels.name }} has halted{{ else }}Services whose rollout has halted: {{ $value }}{{ end }}"
           description: "The other instances keep their old settings. `cairn doctor` names the revision and the cause. Correct the settings, or undo the change."
 
       - alert: CairnJobFailed
@@ -185,7 +190,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The last run of the job {{ $labels.name }} has failed"
+          summary: "{{ if $labels.name }}The last run of the job {{ $labels.name }} has failed{{ else }}Jobs whose last run has failed: {{ $value }}{{ end }}"
           description: "`cairn doctor` names the machine and the result. The next run that succeeds ends this alert."
 
       - alert: CairnJobOverdue
@@ -194,7 +199,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The job {{ $labels.name }} has not started for a whole period"
+          summary: "{{ if $labels.name }}The job {{ $labels.name }} has not started for a whole period{{ else }}Jobs that have not started for a whole period: {{ $value }}{{ end }}"
           description: "Check its scheduler. `cairn doctor` names the machine of the last run, and says how to retire the job."
 
       - alert: CairnJobHangs
@@ -203,7 +208,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The job {{ $labels.name }} runs far longer than it should"
+          summary: "{{ if $labels.name }}The job {{ $labels.name }} runs far longer than it should{{ else }}Jobs that run far longer than they should: {{ $value }}{{ end }}"
           description: "No other run can start meanwhile. `cairn doctor` names the machine: stop the run there."
 
       # The wait gives the workers time for the tasks that have gathered during a pause.
@@ -213,8 +218,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Tasks of the queue {{ $labels.name }} have waited for over an hour: {{ $value }}"
-          description: "Check that its workers run and do not hang, or start more of them. `cairn queue list` shows the tasks and their workers."
+          summary: "{{ if $labels.name }}Tasks of the queue {{ $labels.name }} have waited for over an hour: {{ $value }}{{ else }}Queues whose tasks have waited for over an hour: {{ $value }}{{ end }}"
+          description: "`cairn doctor` names the queue. Check that its workers run and do not hang, or start more of them. `cairn queue list` shows the tasks and their workers."
 
       - alert: CairnTasksSetAside
         expr: cairn:program_problem{problem="tasks_set_aside"}
@@ -222,13 +227,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The queue {{ $labels.name }} has set failed tasks aside: {{ $value }}"
-          description: "`cairn queue list` shows the cause. Repair it, and run `cairn queue retry`, or delete the tasks."
+          summary: "{{ if $labels.name }}The queue {{ $labels.name }} has set failed tasks aside: {{ $value }}{{ else }}Queues that have set failed tasks aside: {{ $value }}{{ end }}"
+          description: "`cairn doctor` names the queue, and `cairn queue list` shows the cause. Repair it, and run `cairn queue retry`, or delete the tasks."
 
       # A cluster without a leader has its own alert.
       - alert: CairnProgramsUnknown
         expr: >-
           max by (job, namespace, cluster) (cairn_programs_omitted_series{job=~".*etcd.*", of="problems"}) > 0
+          or max by (job, namespace, cluster) (min by (job, namespace, cluster, of) (cairn_programs_too_many{job=~".*etcd.*"})) > 0
           or max by (job, namespace, cluster) (cairn_programs_known{job=~".*etcd.*"}) == 0
           and on (job, namespace, cluster) etcd_server_has_leader == 1
         for: 15m
@@ -236,4 +242,4 @@ groups:
           severity: warning
         annotations:
           summary: "Alerts of services, jobs and queues may be missing"
-          description: "No member can examine them, or they have more problems than the metrics have room for. `cairn doctor` says which."
+          description: "No member can examine all of them, or they have more problems than the metrics have room for. `cairn doctor` says which."

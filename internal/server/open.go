@@ -81,8 +81,9 @@ func (s *Server) open(ctx context.Context, joined *bootstrap.Cluster) error {
 	s.rpc.Register(&inspectpb.Inspect_ServiceDesc, s.inspect)
 	s.rpc.Register(&inspectpb.Coordination_ServiceDesc, s.inspect)
 	s.rpc.Register(&inspectpb.Past_ServiceDesc, s.inspect)
+	s.registry.MustRegister(s.inspect.ProgramMetrics(s.cfg.MetricsPrefixes > 0))
 	if n := s.cfg.MetricsPrefixes; n > 0 {
-		s.registry.MustRegister(s.inspect.Metrics(n), s.inspect.ProgramMetrics())
+		s.registry.MustRegister(s.inspect.Metrics(n))
 	}
 	return nil
 }

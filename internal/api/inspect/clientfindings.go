@@ -20,12 +20,13 @@ func (s *Server) clientFindings(
 ) (found []doctor.Finding) {
 	snapshot := s.programs.Snapshot(ctx)
 	v := s.member.View()
-	if snapshot.Unknown != "" {
-		found = append(found, doctor.ProgramsUnknown(string(snapshot.Unknown)))
-	} else if len(snapshot.Report.Problems) > 0 {
+	if snapshot.Unknown == "" && len(snapshot.Report.Problems) > 0 {
 		readable, _ := v.Auth.Ranges(who, false) // none after an error
 		mayRead := newKeyspace(v, readable, wire.Range{}).covers
 		found = doctor.Programs(programs.Visible(snapshot.Report, "", mayRead))
+	}
+	if unknown := snapshot.UnknownOf(""); unknown != "" {
+		found = append(found, doctor.ProgramsUnknown(string(unknown)))
 	}
 	if v.Auth.Admin(who) != nil {
 		seen = slices.DeleteFunc(slices.Clone(seen), func(c doctor.ClientCertificate) bool {

@@ -49,8 +49,8 @@ func (s *Server) Overview(
 		return nil, err
 	}
 	snapshot := s.programs.WithTasks(ctx, part.queue, tasksPerState)
-	if snapshot.Unknown != "" {
-		return &inspectpb.OverviewPage{Unknown: string(snapshot.Unknown)}, nil
+	if unknown := snapshot.UnknownOf(overview.Subject(part.only)); unknown != "" {
+		return &inspectpb.OverviewPage{Unknown: string(unknown)}, nil
 	}
 	all, err := s.permitted(ctx, wire.Range{}) // the records of instances are outside of the prefix
 	if err != nil {

@@ -23,6 +23,11 @@ var (
 	programsKnown = programDesc("programs_known",
 		"1 if this member knows how the services, jobs and queues are. With 0, it has no series "+
 			"of them.")
+	programsTooMany = programDesc("programs_too_many",
+		"1 if the keys of the services, the jobs or the queues exceed their memory. The member "+
+			"then has no series of those.", "of")
+	programsWithProblem = programDesc("programs_with_problem",
+		"Services, jobs or queues that have a kind of problem.", "problem")
 	programsOmitted = programDesc("programs_omitted_series",
 		"Series of services, jobs and queues that exceed the bound: of problems, or of figures.",
 		"of")
@@ -49,23 +54,36 @@ func programDesc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("cairn_"+name, help, labels, nil)
 }
 
-type programMetrics struct{ tracker *programs.Tracker }
+type programMetrics struct {
+	tracker *programs.Tracker
+	named   bool
+}
 
-// ProgramMetrics returns the metrics of services, jobs and queues. They have their names.
-func (s *Server) ProgramMetrics() prometheus.Collector { return programMetrics{s.programs} }
+// ProgramMetrics returns the metrics of services, jobs and queues. Without named, they only count
+// the problems: /metrics has no login.
+func (s *Server) ProgramMetrics(named bool) prometheus.Collector {
+	return programMetrics{s.programs, named}
+}
 
 // Describe implements prometheus.Collector.
 func (programMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{programsKnown, programsOmitted, programProblem,
-		serviceInstances, serviceListed, jobStart, jobSuccess, queueTasks, queueAge, queuePaused,
-		queuePartial} {
+	for _, d := range []*prometheus.Desc{programsKnown, programsTooMany, programsWithProblem,
+		programsOmitted, programProblem, serviceInstances, serviceListed, jobStart, jobSuccess,
+		queueTasks, queueAge, queuePaused, queuePartial} {
 		out <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
 func (p programMetrics) Collect(out chan<- prometheus.Metric) {
-	for _, s := range programSeries(p.tracker.Snapshot(context.Background()), maxProgramSeries) {
+	var all []series
+	if p.named {
+		snapshot := p.tracker.Snapshot(context.Background())
+		all = append(countSeries(snapshot), namedSeries(snapshot, maxProgramSeries)...)
+	} else {
+		all = countSeries(p.tracker.ForProblems(context.Background()))
+	}
+	for _, s := range all {
 		out <- prometheus.MustNewConstMetric(s.desc, prometheus.GaugeValue, s.value, s.labels...)
 	}
 }
@@ -76,41 +94,89 @@ type series struct {
 	labels []string
 }
 
-// programSeries gives its room to the problems, then to the figures of the programs that have one,
-// and then to the other figures.
-func programSeries(snapshot programs.Snapshot, room int) []series {
+// countSeries returns those without a name. A count that the member does not know is missing.
+func countSeries(snapshot programs.Snapshot) []series {
 	if snapshot.Unknown != "" {
 		return []series{{desc: programsKnown}}
 	}
-	r := snapshot.Report
-	out := problemSeries(r.Problems)
-	omittedProblems, omittedFigures := max(len(out)-room, 0), 0
-	out = first(out, room)
-
-	var figures [2][][]series // of the programs with a problem, and of the others
-	add := func(problems []overview.Problem, of []series) {
-		i := 1 - min(len(problems), 1)
-		figures[i] = append(figures[i], of)
+	counts := map[overview.ProblemKind]float64{}
+	for _, p := range snapshot.Report.Problems {
+		counts[p.Kind]++
 	}
-	for i := range r.Services {
-		add(r.Services[i].Problems(), serviceSeries(&r.Services[i]))
-	}
-	for i, q := range r.Queues {
-		add(r.Queues[i].Problems(), queueSeries(&q, snapshot.Partial[q.Name]))
-	}
-	for i := range r.Jobs {
-		add(r.Jobs[i].Problems(), jobSeries(&r.Jobs[i]))
-	}
-	for _, of := range slices.Concat(figures[:]...) {
-		if omittedFigures > 0 || len(out)+len(of) > room { // a part of its states would mislead
-			omittedFigures += len(of)
+	out := []series{{desc: programsKnown, value: 1}}
+	for _, subject := range overview.Subjects {
+		if slices.Contains(snapshot.TooMany, subject) {
+			out = append(out, series{programsTooMany, 1, []string{string(subject)}})
 			continue
 		}
-		out = append(out, of...)
+		out = append(out, series{programsTooMany, 0, []string{string(subject)}})
+		for _, kind := range overview.ProblemKinds[subject] {
+			out = append(out, series{programsWithProblem, counts[kind], []string{string(kind)}})
+		}
 	}
-	return append(out, series{desc: programsKnown, value: 1},
-		series{programsOmitted, float64(omittedProblems), []string{"problems"}},
+	return out
+}
+
+// namedSeries gives the services, the jobs and the queues each a third of the room. What one does
+// not need goes to the others.
+func namedSeries(snapshot programs.Snapshot, room int) (out []series) {
+	if snapshot.Unknown != "" {
+		return nil
+	}
+	r := snapshot.Report
+	var services, jobs, queues subjectSeries
+	for i := range r.Services {
+		services.add(r.Services[i].Problems(), serviceSeries(&r.Services[i]))
+	}
+	for i := range r.Jobs {
+		jobs.add(r.Jobs[i].Problems(), jobSeries(&r.Jobs[i]))
+	}
+	for i, q := range r.Queues {
+		queues.add(r.Queues[i].Problems(), queueSeries(&q, snapshot.Partial[q.Name]))
+	}
+
+	subjects := []subjectSeries{services, jobs, queues}
+	slices.SortStableFunc(subjects, func(a, b subjectSeries) int { return cmp.Compare(a.n, b.n) })
+	var omittedProblems, omittedFigures int
+	for i, s := range subjects {
+		kept := s.within((room - len(out)) / (len(subjects) - i))
+		problems := max(len(s.problems)-len(kept), 0)
+		omittedProblems, omittedFigures = omittedProblems+problems,
+			omittedFigures+s.n-len(kept)-problems
+		out = append(out, kept...)
+	}
+	return append(out, series{programsOmitted, float64(omittedProblems), []string{"problems"}},
 		series{programsOmitted, float64(omittedFigures), []string{"figures"}})
+}
+
+// subjectSeries has all series of the services, of the jobs or of the queues.
+type subjectSeries struct {
+	problems []overview.Problem
+	troubled [][]series // the figures of each program that has a problem
+	healthy  [][]series
+	n        int
+}
+
+func (s *subjectSeries) add(problems []overview.Problem, figures []series) {
+	s.problems, s.n = append(s.problems, problems...), s.n+len(problems)+len(figures)
+	if len(problems) > 0 {
+		s.troubled = append(s.troubled, figures)
+	} else {
+		s.healthy = append(s.healthy, figures)
+	}
+}
+
+// within gives its room to the problems, then to the figures of the programs that have one, and
+// then to the other figures.
+func (s *subjectSeries) within(room int) []series {
+	out := first(problemSeries(s.problems), room)
+	for _, figures := range slices.Concat(s.troubled, s.healthy) {
+		if len(out)+len(figures) > room { // a part of its states would mislead
+			break
+		}
+		out = append(out, figures...)
+	}
+	return out
 }
 
 // problemSeries lets the kinds take turns, so that a cut leaves some of each.

@@ -2,6 +2,10 @@ package inspect
 
 import (
 	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,31 +16,31 @@ import (
 	"github.com/cairn-kv/cairn/internal/programs/overview"
 )
 
-func TestTheBoundOfSeriesCutsTheHealthyOnesFirst(t *testing.T) {
-	r := &overview.Report{Queues: []overview.Queue{{Name: "mails", Failed: 2}}}
+func troubledReport() *overview.Report {
+	r := &overview.Report{Queues: []overview.Queue{{Name: "mails", Failed: 2}},
+		Services: []overview.Service{{Name: "web"}}}
 	for _, name := range []string{"good1", "good2", "sick1", "sick2"} {
 		j := overview.Job{Name: name, Failed: name[0] == 's'}
 		j.Started = time.Unix(1, 0)
 		r.Jobs, r.Problems = append(r.Jobs, j), append(r.Problems, j.Problems()...)
 	}
 	r.Problems = append(r.Problems, r.Queues[0].Problems()...)
-	const problems = "sick1 mails sick2 "
-	const figures = problems + "mails mails mails mails mails sick1 sick2 "
+	return r
+}
+
+func TestEachSubjectHasItsShareOfTheSeries(t *testing.T) {
+	const queue = "mails mails mails mails mails mails "
 	for room, want := range map[int]string{
-		2:  "sick1 mails problems=1 figures=9",
-		3:  problems + "problems=0 figures=9",
-		7:  problems + "problems=0 figures=9",
-		11: figures + "good1 problems=0 figures=1",
-		12: figures + "good1 good2 problems=0 figures=0",
+		3:  "web sick1 mails problems=1 figures=9",
+		7:  "web sick1 sick2 sick1 mails problems=0 figures=8",
+		12: "web sick1 sick2 sick1 sick2 good1 " + queue + "problems=0 figures=1",
+		13: "web sick1 sick2 sick1 sick2 good1 good2 " + queue + "problems=0 figures=0",
 	} {
 		var got []string
-		for _, s := range programSeries(programs.Snapshot{Report: r}, room) {
-			switch s.desc {
-			case programsKnown:
-				require.EqualValues(t, 1, s.value)
-			case programsOmitted:
+		for _, s := range namedSeries(programs.Snapshot{Report: troubledReport()}, room) {
+			if s.desc == programsOmitted {
 				got = append(got, fmt.Sprint(s.labels[0], "=", s.value))
-			default:
+			} else {
 				got = append(got, s.labels[0])
 			}
 		}
@@ -44,9 +48,39 @@ func TestTheBoundOfSeriesCutsTheHealthyOnesFirst(t *testing.T) {
 	}
 }
 
-func TestAnUnknownViewHasOnlyTheSeriesThatSaysSo(t *testing.T) {
-	require.Equal(t, []series{{desc: programsKnown}},
-		programSeries(programs.Snapshot{Unknown: programs.Loading}, 10))
+func TestProblemsAreCountedAsFarAsTheyAreKnown(t *testing.T) {
+	countsOf := func(s programs.Snapshot) map[string]float64 {
+		counts := map[string]float64{}
+		for _, s := range countSeries(s) {
+			counts[strings.Join(s.labels, "")] = s.value
+		}
+		return counts
+	}
+	counts := countsOf(programs.Snapshot{Report: troubledReport(),
+		TooMany: []overview.Subject{overview.Services}})
+	require.Subset(t, counts, map[string]float64{"": 1, "services": 1, "jobs": 0, "job_failed": 2,
+		"job_hangs": 0, "tasks_set_aside": 1})
+	require.NotContains(t, counts, "instances_lost")
+
+	loading := programs.Snapshot{Unknown: programs.Loading}
+	require.Equal(t, map[string]float64{"": 0}, countsOf(loading))
+	require.Empty(t, namedSeries(loading, 10))
+}
+
+func TestEachKindOfProblemHasACountAndAnAlert(t *testing.T) {
+	valuesIn := func(file, pattern string) (values []overview.ProblemKind) {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for _, m := range regexp.MustCompile(pattern).FindAllSubmatch(text, -1) {
+			values = append(values, overview.ProblemKind(m[1]))
+		}
+		return values
+	}
+	kinds := slices.Concat(slices.Collect(maps.Values(overview.ProblemKinds))...)
+	require.ElementsMatch(t, kinds,
+		valuesIn("../../programs/overview/problem.go", `ProblemKind = "(\w+)"`))
+	require.ElementsMatch(t, kinds,
+		valuesIn("../../../deploy/monitoring/alerts.yaml", `expr: .*\{problem="(\w+)"\}`))
 }
 
 func TestLongNamesGetShortAndDifferentLabels(t *testing.T) {

@@ -1,7 +1,7 @@
 package programs
 
 import (
-	"errors"
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -24,32 +24,35 @@ const (
 	reservedTasks = 100
 )
 
-var errTooMany = errors.New("the keys of the programs exceed their memory")
-
 // heldKeys has the keys of an overview.View, within a bound.
 //
 // Only a queue can be cut without a wrong result, because its oldest tasks show its problems. So
-// tasks get half of the memory. A record without the other keys of its instance or job would look
-// like a failure, so beyond the whole memory there is no view.
+// tasks get up to half of the memory. A record without the other keys of its instance or job would
+// look like a failure. So beyond the whole memory, the largest subject is left out whole. Each of
+// the three is sure of a third.
 type heldKeys struct {
 	view     *overview.View
 	keys     ordered.Set[heldKey] // in order, to find the deleted keys of a range
 	bytes    int64
 	maxBytes int64
-	inFolder map[string]int    // the number of held keys in each folder of a queue
-	cutAt    map[string]string // the first key of such a folder that was left out
+	bytesOf  map[overview.Subject]int64
+	tooMany  []overview.Subject // that are left out
+	inFolder map[string]int     // the number of held keys in each folder of a queue
+	cutAt    map[string]string  // the first key of such a folder that was left out
 	changed  bool
 }
 
 type heldKey struct {
-	name string
-	size int64
+	name    string
+	size    int64
+	subject overview.Subject
 }
 
 func newHeldKeys(maxBytes int64) *heldKeys {
 	byName := func(a, b heldKey) bool { return a.name < b.name }
 	return &heldKeys{view: overview.New(), maxBytes: maxBytes, inFolder: map[string]int{},
-		cutAt: map[string]string{}, keys: ordered.New(ordered.DefaultDegree, byName)}
+		bytesOf: map[overview.Subject]int64{}, cutAt: map[string]string{},
+		keys: ordered.New(ordered.DefaultDegree, byName)}
 }
 
 // takeChanged reports whether the view has changed since the last call.
@@ -95,7 +98,8 @@ func (h *heldKeys) take(kv mvcc.View, e mvcc.Entry) error {
 	}
 	h.drop(k.Name)
 	role := keylayout.RoleOf(k.Name, k.Value, k.Lease)
-	if !belongsToProgram(k, role) {
+	subject := subjectOf(role)
+	if slices.Contains(h.tooMany, subject) || !belongsToProgram(k, role) {
 		return nil
 	}
 
@@ -105,12 +109,43 @@ func (h *heldKeys) take(kv mvcc.View, e mvcc.Entry) error {
 	}
 	size := sizeOf(k, role)
 	h.view.Put(k)
-	h.keys.Set(heldKey{k.Name, size})
+	h.keys.Set(heldKey{k.Name, size, subject})
 	h.bytes, h.changed = h.bytes+size, true
-	if h.bytes > h.maxBytes {
-		return errTooMany
+	h.bytesOf[subject] += size
+	for h.bytes > h.maxBytes {
+		h.dropLargestSubject()
 	}
 	return nil
+}
+
+func subjectOf(role keylayout.Role) overview.Subject {
+	switch role {
+	case keylayout.RoleJob, keylayout.RoleLock:
+		return overview.Jobs
+	case keylayout.RoleTask, keylayout.RoleClaim:
+		return overview.Queues
+	}
+	return overview.Services
+}
+
+func (h *heldKeys) dropLargestSubject() {
+	largest := slices.MaxFunc(overview.Subjects, func(a, b overview.Subject) int {
+		return cmp.Compare(h.bytesOf[a], h.bytesOf[b])
+	})
+	var names []string
+	h.keys.Ascend(heldKey{}, func(k heldKey) bool {
+		if k.subject == largest {
+			names = append(names, k.name)
+		}
+		return true
+	})
+	for _, name := range names {
+		h.drop(name)
+	}
+	h.tooMany = append(h.tooMany, largest)
+	if largest == overview.Queues {
+		clear(h.cutAt)
+	}
 }
 
 // sizeOf estimates the memory of a key. The view keeps what a record says, and of an instance only
@@ -145,7 +180,8 @@ func (h *heldKeys) admitTask(folder, name string) bool {
 	if first, isCut := h.cutAt[folder]; isCut && name >= first {
 		return false
 	}
-	if h.bytes >= h.maxBytes/2 && h.inFolder[folder] >= reservedTasks {
+	hasRoom := h.bytes < h.maxBytes/2 || h.bytesOf[overview.Queues] < h.maxBytes/4
+	if !hasRoom && h.inFolder[folder] >= reservedTasks {
 		h.cutAt[folder] = name
 		return false
 	}
@@ -160,6 +196,7 @@ func (h *heldKeys) drop(name string) {
 	}
 	h.view.Delete(name)
 	h.bytes, h.changed = h.bytes-k.size, true
+	h.bytesOf[k.subject] -= k.size
 	if folder, ok := queueFolderOf(name); ok {
 		h.inFolder[strings.Clone(folder)]-- // the map keeps the key of each assignment
 		if h.inFolder[folder] == 0 {
@@ -171,6 +208,9 @@ func (h *heldKeys) drop(name string) {
 // refill takes the tasks that were left out, as far as there is room now.
 func (h *heldKeys) refill(kv mvcc.View) (err error) {
 	for _, folder := range slices.Sorted(maps.Keys(h.cutAt)) {
+		if slices.Contains(h.tooMany, overview.Queues) {
+			break
+		}
 		rest := wire.Range{Lo: h.cutAt[folder], Hi: folder + ":"} // the character after the digits
 		delete(h.cutAt, folder)
 		kv.Each(rest, func(e mvcc.Entry) bool {

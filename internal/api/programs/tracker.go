@@ -9,6 +9,7 @@ package programs
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/programs/overview"
@@ -22,7 +23,7 @@ const (
 	maxWait = 2 * time.Second
 	// keepReport is how long calls share a report while no key of a program changes.
 	keepReport = time.Second
-	// retryTooMany is the pause before all keys are visited again after TooMany.
+	// retryTooMany is the pause before all keys are visited again for a subject that was too many.
 	retryTooMany = time.Minute
 )
 
@@ -33,7 +34,7 @@ type Unknown string
 const (
 	Unhealthy  Unknown = "unhealthy"  // the keys of the member may be old
 	Loading    Unknown = "loading"    // it has not visited all keys yet
-	TooMany    Unknown = "too-many"   // the keys of the programs exceed their memory
+	TooMany    Unknown = "too-many"   // the keys of a subject exceed their memory: see Snapshot
 	Unreadable Unknown = "unreadable" // its disk does not give a value
 )
 
@@ -43,9 +44,20 @@ type Snapshot struct {
 	Unknown  Unknown
 	Revision int64
 	Time     time.Time
+	// TooMany has the subjects of which the report has nothing, because their keys exceed their
+	// memory. It is unknown how those are.
+	TooMany []overview.Subject
 	// Partial has the names of the queues of which the report counts only the oldest tasks.
 	Partial map[string]bool
 	Tasks   []overview.Task // only from WithTasks
+}
+
+// UnknownOf says why the snapshot does not tell of a subject, or of all if that is empty.
+func (s Snapshot) UnknownOf(subject overview.Subject) Unknown {
+	if slices.Contains(s.TooMany, subject) || (subject == "" && len(s.TooMany) > 0) {
+		return TooMany
+	}
+	return s.Unknown
 }
 
 // Config is what a Tracker needs of its member.
@@ -62,12 +74,13 @@ type Tracker struct {
 	cfg  Config
 	turn chan struct{} // has an element while a call uses the other fields
 
+	scout   scout
 	keys    *heldKeys
 	latest  mvcc.Checkpoint // of the last call
 	synced  mvcc.Checkpoint // keys has all changes up to it
 	began   mvcc.Checkpoint // at which the present visit has begun
 	resume  string          // the key at which it goes on; "" if there is no such visit
-	retryAt time.Time       // after TooMany
+	retryAt time.Time       // zero unless a whole visit has left out a subject
 	shared  Snapshot
 
 	now func() time.Time
@@ -83,6 +96,21 @@ func (t *Tracker) Snapshot(ctx context.Context) Snapshot { return t.WithTasks(ct
 
 // WithTasks is Snapshot with the oldest tasks of a queue, at most perState of each state.
 func (t *Tracker) WithTasks(ctx context.Context, queue string, perState int) Snapshot {
+	return t.inTurn(ctx, func(kv mvcc.View) Snapshot { return t.snapshot(kv, queue, perState) })
+}
+
+// ForProblems is Snapshot for a caller that needs only the problems. It costs next to nothing while
+// the cluster has no program that can have one.
+func (t *Tracker) ForProblems(ctx context.Context) Snapshot {
+	return t.inTurn(ctx, func(kv mvcc.View) Snapshot {
+		if !t.scout.findsProgram(kv) {
+			return Snapshot{Report: &overview.Report{}, Revision: kv.Rev(), Time: t.now()}
+		}
+		return t.snapshot(kv, "", 0)
+	})
+}
+
+func (t *Tracker) inTurn(ctx context.Context, look func(mvcc.View) Snapshot) Snapshot {
 	if !t.cfg.Current() {
 		return Snapshot{Unknown: Unhealthy}
 	}
@@ -94,25 +122,27 @@ func (t *Tracker) WithTasks(ctx context.Context, queue string, perState int) Sna
 	case <-ctx.Done():
 		return Snapshot{Unknown: Loading}
 	}
-	if t.now().Before(t.retryAt) {
-		return Snapshot{Unknown: TooMany}
-	}
+	return look(t.cfg.KV().Unnoticed())
+}
 
-	kv := t.cfg.KV().Unnoticed()
-	switch err := t.sync(kv, t.now().Add(maxWait)); {
-	case errors.Is(err, errTooMany):
+func (t *Tracker) snapshot(kv mvcc.View, queue string, perState int) Snapshot {
+	if !t.retryAt.IsZero() && !t.now().Before(t.retryAt) {
 		t.forget()
-		t.retryAt = t.now().Add(retryTooMany)
-		return Snapshot{Unknown: TooMany}
+	}
+	switch err := t.sync(kv, t.now().Add(maxWait)); {
 	case errors.Is(err, errLate), errors.Is(err, wire.ErrCompacted): // a newer view has the value
 		return Snapshot{Unknown: Loading}
 	case err != nil:
 		return Snapshot{Unknown: Unreadable}
 	}
+	if len(t.keys.tooMany) > 0 && t.retryAt.IsZero() {
+		t.retryAt = t.now().Add(retryTooMany)
+	}
 
 	now := t.now()
 	if t.keys.takeChanged() || t.shared.Report == nil || now.Sub(t.shared.Time) >= keepReport {
-		t.shared = Snapshot{Report: t.keys.view.At(now), Time: now}
+		t.shared = Snapshot{Report: t.keys.view.At(now), Time: now,
+			TooMany: slices.Clone(t.keys.tooMany)}
 	}
 	t.shared.Revision, t.shared.Partial = kv.Rev(), t.keys.partialQueues()
 	snapshot := t.shared
@@ -124,7 +154,7 @@ func (t *Tracker) WithTasks(ctx context.Context, queue string, perState int) Sna
 
 func (t *Tracker) forget() {
 	t.keys, t.shared = newHeldKeys(t.cfg.MaxBytes), Snapshot{}
-	t.synced, t.resume = mvcc.Checkpoint{}, ""
+	t.synced, t.resume, t.retryAt = mvcc.Checkpoint{}, "", time.Time{}
 }
 
 var errLate = errors.New("the time of the call is over")

@@ -219,16 +219,83 @@ func TestALongQueueIsCutAndHidesNoOtherProblem(t *testing.T) {
 	require.Equal(t, m.fresh(s.Time), s.Report)
 }
 
-func TestBeyondItsMemoryTheViewIsUnknown(t *testing.T) {
-	m := newMember(t, 10_000)
-	for n := range 100 {
-		m.putInstance("shop", fmt.Sprint("a:", n))
+func TestBeyondTheMemoryOnlyTheLargestSubjectIsUnknown(t *testing.T) {
+	adds := map[overview.Subject]func(m *member, name string){
+		overview.Services: func(m *member, name string) { m.putInstance(name, "a:1") },
+		overview.Jobs:     func(m *member, name string) { m.putJob(name, "exit status 3") },
+		overview.Queues:   func(m *member, name string) { m.put(taskKey(name+"/", 0), "task", 0) },
 	}
-	require.Equal(t, Snapshot{Unknown: TooMany}, m.snapshot())
-	require.Zero(t, m.tracker.keys.bytes)
+	for large, add := range adds {
+		m := newMember(t, 10_000)
+		for subject, add := range adds { // before and after the many in the order of the keys
+			add(m, "a-"+string(subject))
+			add(m, "z-"+string(subject))
+		}
+		for n := range 100 {
+			add(m, fmt.Sprint("many/", n))
+		}
+		sizes := func(s Snapshot) map[overview.Subject]int {
+			return map[overview.Subject]int{overview.Services: len(s.Report.Services),
+				overview.Jobs: len(s.Report.Jobs), overview.Queues: len(s.Report.Queues)}
+		}
+		s := m.snapshot()
+		for subject, n := range sizes(s) {
+			if subject == large {
+				require.Equal(t, TooMany, s.UnknownOf(subject))
+				require.Zero(t, n)
+			} else {
+				require.Empty(t, s.UnknownOf(subject))
+				require.Equal(t, 2, n, "%s beside many %s", subject, large)
+			}
+		}
+		require.Equal(t, TooMany, s.UnknownOf(""))
+		require.Zero(t, m.tracker.keys.bytesOf[large])
 
-	m.delete(wire.Range{})
-	m.putInstance("shop", "a:1")
-	m.now = m.now.Add(retryTooMany)
-	require.Equal(t, 1, m.snapshot().Report.Services[0].Listed)
+		m.delete(wire.Prefix("many/"))
+		m.delete(wire.Prefix(keylayout.RecordRoot + "many/"))
+		m.now = m.now.Add(retryTooMany)
+		s = m.snapshot()
+		require.Empty(t, s.TooMany)
+		require.Equal(t, m.fresh(s.Time), s.Report)
+	}
+}
+
+func TestWithoutProgramsTheProblemsCostNoView(t *testing.T) {
+	m := newMember(t, 1<<30)
+	m.put("web/a:1", `{"Addr":"a:1"}`, 9)
+	m.put("lock/1a", "", 0x1a)
+	m.put("config/color", "blue", 0)
+	require.Empty(t, m.tracker.ForProblems(t.Context()).Report.Problems)
+	require.Nil(t, m.tracker.keys)
+}
+
+func TestTheScoutMissesNoProblem(t *testing.T) {
+	found := 0
+	for seed := range uint64(100) {
+		m, rng := newMember(t, 1<<30), rand.New(rand.NewPCG(seed, 1))
+		for range 8 {
+			if rng.IntN(8) == 0 {
+				m.replaceDatabase()
+			}
+			m.changeAnything(rng)
+			s := m.tracker.ForProblems(t.Context())
+			require.Equal(t, m.fresh(s.Time).Problems, s.Report.Problems, "seed %d", seed)
+			found += len(s.Report.Problems)
+		}
+	}
+	require.Greater(t, found, 100)
+}
+
+// BenchmarkScrapeWithoutPrograms has the worst case: all keys have changed since the last scrape.
+func BenchmarkScrapeWithoutPrograms(b *testing.B) {
+	const keys = 100_000
+	m := newMember(b, 1<<30)
+	for n := range keys {
+		m.put(fmt.Sprintf("/registry/events/default/pod-%d.17a", n), "value", 9)
+	}
+	for b.Loop() {
+		m.tracker.scout = scout{}
+		require.Empty(b, m.tracker.ForProblems(b.Context()).Report.Problems)
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/keys, "ns/key")
 }

@@ -21,6 +21,26 @@ const (
 	TasksSetAside ProblemKind = "tasks_set_aside"
 )
 
+// Subject is a kind of program. The values are stable: metrics and the API have them.
+type Subject string
+
+// These are the subjects.
+const (
+	Services Subject = "services"
+	Jobs     Subject = "jobs"
+	Queues   Subject = "queues"
+)
+
+// Subjects has all of them.
+var Subjects = []Subject{Services, Jobs, Queues}
+
+// ProblemKinds has each kind. The metrics count them, and deploy/monitoring has an alert for each.
+var ProblemKinds = map[Subject][]ProblemKind{
+	Services: {InstancesLost, RolloutHalted},
+	Jobs:     {JobFailed, JobOverdue, JobHangs},
+	Queues:   {TasksOld, TasksSetAside},
+}
+
 // Problem is something that needs a person. A name has at most one of each kind.
 type Problem struct {
 	Kind  ProblemKind `json:"kind"`

@@ -190,8 +190,16 @@ CairnJobFailed() {
 	fires_once jobs/backup
 	finds "changes(ALERTS_FOR_STATE{alertname='$alert'}[1h]) == 0" || fail "it has begun anew"
 	no_problem_so_far jobs/good
+
+	step "it also fires for members without a flag, which show no name"
+	for m in m1 m2 m3; do restart $m --metrics-prefixes 0; done
+	fires "name=''"
+	eventually finds_nothing "ALERTS{alertname='$alert',name!=''}" || fail "it fires twice"
+	! curl -fsS "${client[m1]}/metrics" | grep jobs/backup || fail "the metrics have a name"
 	app del jobs/backup.last-run >/dev/null
 	quiet
+	for m in m1 m2 m3; do restart $m; done
+	writable
 }
 
 CairnJobOverdue() {
