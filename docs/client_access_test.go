@@ -56,6 +56,9 @@ func TestANameMeansItsFolderItsQueueAndItsJob(t *testing.T) {
 
 		cairn cluster client prod ci --prefix config/orders --read orders
 		mkdir settings; printf red >settings/color; as ci apply settings config/orders --yes
+		cairn put config/orders/color hotfix
+		await "cairn apply settings config/orders" "color was changed since the last apply, by root"
+		as ci apply settings config/orders | grep "since the last apply, by another user"
 		cairn cluster client prod prometheus
 		cairn user delete orders
 		cairn cluster client prod orders --read more 2>&1 | grep "was deleted"

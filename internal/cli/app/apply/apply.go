@@ -44,6 +44,7 @@ type apply struct {
 
 const longHelp = `Brings a file or a folder into a prefix. Without --yes it only shows the changes:
 + is created, ~ is changed, - is deleted. Only --values prints values.
+! marks a key that somebody has changed since the last apply, if the history shows that.
 All changes are one revision, or nothing is written. The last line is the undo.
 
 Each file is one key, byte for byte: PREFIX, a slash, and its path in the folder.
@@ -55,7 +56,8 @@ With --expand, each setting in a file .yaml, .yml, .json, .toml, .env or .proper
 is one key, such as db/host or servers/0. In a folder, the path of the file without
 its ending comes first. Names and values stay as they are written, without their quotes:
 db.host, 1.10, 0755, no. What readers do not agree on is refused, such as $HOME in .env.
-null and an empty list give only an empty key, NAME/. A list replaces the old one whole.
+null and an empty list give only an empty key, NAME/. Without --prune, only the last
+items of a list are deleted, if it is shorter now.
 
 A file of age is stored encrypted, without the ending .age. --expand refuses a file of
 settings that is encrypted whole, and each file of sops: decrypt it into a pipe.
@@ -184,6 +186,10 @@ func (a *apply) run(ctx context.Context, c *client.Client) error {
 		return fmt.Errorf("%s, so --prune needs a preview. Nothing was written. To do it: %s",
 			doubt, a.pinnedLine(p, ""))
 	}
+	if p.inherited != "" && a.previewed == "" {
+		return fmt.Errorf("%s. Nothing was written. To keep it: %s", doubtOfMove(p),
+			a.pinnedLine(p, ""))
+	}
 	if len(p.secrets) > 0 && a.previewed == "" {
 		return fmt.Errorf("a possible secret needs a preview: %s. Nothing was written. Move such "+
 			"files out of the source, or check the list above. To do it: %s",
@@ -206,6 +212,12 @@ func (a *apply) doubtOfPrune(p *plan) string {
 	return ""
 }
 
+func doubtOfMove(p *plan) string {
+	return fmt.Sprintf("an item of a list seems to take the place of another one, and would get its "+
+		"key %q, which the files lack. If that is wrong, delete or move the key first, or add --prune",
+		p.inherited)
+}
+
 // plan reads the prefix at one revision.
 func (a *apply) plan(
 	ctx context.Context, c *client.Client, show func(action, *client.KeyValue, *client.KeyValue),
@@ -214,10 +226,17 @@ func (a *apply) plan(
 	if err != nil {
 		return nil, err
 	}
-	isReplaced := a.lists.replacedKeys()
-	prunes := func(key string) bool { return a.prune || isReplaced(key) }
+	present := c.Prefix(ctx, a.prefix, client.WithRev(header.Revision))
+	compared := a.lists
+	if a.prune { // it deletes all that the files lack
+		compared = lists{}
+	}
+	old, err := readOldLists(compared, a.prefix, present)
+	if err != nil {
+		return nil, err
+	}
 	return newPlan(a.files, bulk.Change{Prefix: a.prefix, Revision: header.Revision},
-		header.ClusterId, c.Prefix(ctx, a.prefix, client.WithRev(header.Revision)), prunes, show)
+		header.ClusterId, present, a.prune, old, show)
 }
 
 func (a *apply) showPlan(ctx context.Context, c *client.Client) (*plan, error) {
@@ -231,11 +250,12 @@ func (a *apply) showPlan(ctx context.Context, c *client.Client) (*plan, error) {
 		}
 	})
 	if err == nil {
+		a.showEdits(ctx, c, p, out)
 		_, _ = out.WriteString(summary(p))
 	}
 	if err == nil && !a.prune && p.counts[remove] > 0 {
-		_, _ = out.WriteString("The keys to delete are old items of a list, or the old value of a " +
-			"null. A file replaces those whole, also without --prune.\n")
+		_, _ = out.WriteString("The keys to delete are the last items of a list that is shorter " +
+			"now. They also go without --prune.\n")
 	}
 	return p, errors.Join(err, out.Flush())
 }
@@ -270,6 +290,9 @@ func (a *apply) endPreview(p *plan) error {
 	if len(p.secrets) > 0 {
 		a.Say("Everybody who may read the prefix would get a possible secret: %s.",
 			strings.Join(p.secrets, "; "))
+	}
+	if p.inherited != "" {
+		a.Say("Warning: %s.", doubtOfMove(p))
 	}
 	flags := ""
 	if size := p.change.Size(); size > usualRequestBytes && !a.parts {

@@ -101,29 +101,103 @@ func TestPreviewWriteAndUndo(t *testing.T) {
 	require.Equal(t, before, m.All())
 }
 
-func TestAListReplacesTheOldOneWithoutPrune(t *testing.T) {
+func TestWithoutPruneOnlyTheLastItemsOfAListAreDeleted(t *testing.T) {
 	m := clitest.Start(t, commands)
-	m.Put(0, "app/admins/0", "ann", "app/admins/1", "bob", "app/admins/10/name", "tester",
-		"app/admins/note", "1", "app/origins/0", "*", "app/password", "null", "app/other/1", "1")
+	m.Put(0, "app/admins/0", "carol", "app/admins/443", "no item", "app/admins/note", "1",
+		"app/admins/1.bak", "1", "app/password", "by hand", "app/other/1", "1")
+	want := m.All()
+	want["app/origins/"], want["app/password/"] = "", ""
+	m.Put(0, "app/origins/0", "*")
+	for number := range 11 {
+		m.Put(0, fmt.Sprintf("app/admins/%d/name", number+1), "bob")
+	}
 	before := m.All()
 	preview, _ := m.Run(0, "admins: [carol]\n", "apply - app --name a.yaml --expand")
-	require.Contains(t, preview, "- app/admins/1\n")
-	require.Contains(t, preview, "old items of a list, or the old value of a null. A file replaces "+
-		"those whole, also without --prune.\n")
+	require.Contains(t, preview, "- app/admins/10/name\n")
+	require.Contains(t, preview, "the last items of a list that is shorter now")
 	done, _ := m.Run(0, "admins: [carol]\norigins: []\npassword: null\n",
 		"apply - app --name a.yaml --expand --yes")
-	require.Equal(t, map[string]string{"app/admins/0": "carol", "app/admins/note": "1",
-		"app/origins/": "", "app/password/": "", "app/other/1": "1"}, m.All())
+	require.Equal(t, want, m.All())
 	m.OK(printed(t, done, "To undo it") + " --yes")
 	require.Equal(t, before, m.All())
 }
 
-func TestAnItemInheritsNothingFromTheOldItemWithItsNumber(t *testing.T) {
+func TestAListOfSpringBecomesShorter(t *testing.T) {
+	m := clitest.Start(t, commands)
+	const line = "apply - app --name a.properties --expand --yes"
+	m.Run(0, "a[0].x=1\na[1].x=2\na[7]=3\nb[0]=1\nb[1]=2\nb[2]=3\n", line)
+	m.Run(0, "a[0].x=1\nb[1]=9\n", line)
+	require.Equal(t, map[string]string{"app/a[0].x": "1", "app/a[7]": "3", "app/b[0]": "1",
+		"app/b[1]": "9", "app/b[2]": "3"}, m.All())
+}
+
+func TestAnItemKeepsAKeyThatSomebodyHasAdded(t *testing.T) {
 	m := clitest.Start(t, commands)
 	const line = "apply - app --name a.yaml --expand --yes"
-	m.Run(0, "users: [{name: ann, admin: true}, {name: bob}]\nhosts: [a, b]\n", line)
-	m.Run(0, "users: [{name: bob}]\nhosts:\n# - a\n", line)
-	require.Equal(t, map[string]string{"app/users/0/name": "bob", "app/hosts": ""}, m.All())
+	m.Run(0, "dbs: [{host: a}, {host: b}]", line)
+	m.Put(0, "app/dbs/0/password", "s3cret")
+	for _, file := range []string{"dbs: [{host: a}, {host: b}]", "dbs: [{host: c}]"} {
+		m.Run(0, file, line)
+		require.Equal(t, "s3cret", m.All()["app/dbs/0/password"])
+	}
+	require.Len(t, m.All(), 2)
+}
+
+func TestAnItemThatMovesUpInheritsNothingWithoutAQuestion(t *testing.T) {
+	m := clitest.Start(t, commands)
+	const line = "apply - app --name a.yaml --expand --yes"
+	const both = "users: [{name: ann, admin: true}, {name: bob}]\nhosts: [a, b]\n"
+	const onlyBob = "users: [{name: bob}]\nhosts:\n# - a\n"
+	m.Run(0, both, line)
+	before := m.All()
+	_, stderr := m.Run(1, onlyBob, line)
+	require.Contains(t, stderr, `would get its key "app/users/0/admin"`)
+	require.Equal(t, before, m.All())
+
+	m.Run(0, onlyBob, printed(t, stderr, "To keep it"))
+	want := map[string]string{"app/users/0/name": "bob", "app/users/0/admin": "true", "app/hosts": ""}
+	require.Equal(t, want, m.All())
+	m.Run(0, both, line)
+	m.Run(0, onlyBob, line+" --prune")
+	delete(want, "app/users/0/admin")
+	require.Equal(t, want, m.All())
+}
+
+func TestThePreviewMarksWhatSomebodyHasChangedSinceTheLastApply(t *testing.T) {
+	m := clitest.Start(t, commands)
+	const line = "apply - app --name a.yaml --expand --prune"
+	const old, next = "{a: 1, b: 1, c: 1, d: 1}", "{a: 1, b: 2, c: 1, d: 1, e: 1}"
+	m.Put(0, "app/a", "before the first apply")
+	done, _ := m.Run(0, old, line+" --yes")
+	require.NotContains(t, done, "!")
+	m.Put(0, "app/a", "hotfix")
+	m.Put(0, "app/extra", "1")
+	m.OK("del app/c")
+
+	const when = `at \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC, in revision`
+	preview, _ := m.Run(0, next, line)
+	require.Regexp(t, `\n! app/extra was changed since the last apply, `+when+` 5.
+! app/a was changed since the last apply, `+when+` 4.
+! app/c was deleted since the last apply, (with del, )?`+when+` 6.
+2 keys to create`, preview)
+
+	m.CompactAll()
+	done, _ = m.Run(0, next, line+" --yes")
+	require.Contains(t, done, "! app/a was changed since the last apply")
+	preview, _ = m.Run(0, old, line)
+	require.NotContains(t, preview, "!")
+}
+
+func TestThePreviewCountsTheEditsThatItDoesNotName(t *testing.T) {
+	m := clitest.Start(t, commands)
+	line := "apply " + settingsFile(t, 0, maxQuestions+3, "1") + " app --expand"
+	m.OK(line + " --yes")
+	for i := range maxQuestions + 2 {
+		m.Put(0, fmt.Sprintf("app/k%05d", i), "2")
+	}
+	preview := m.OK(line)
+	require.Equal(t, maxQuestions, strings.Count(preview, " was changed since the last apply"))
+	require.Contains(t, preview, "! 2 more keys changed since the last apply, too.\n")
 }
 
 func TestANameWithoutAValueDeletesNoKeysThatWereNoList(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/cli/app/apply/settings"
+	"github.com/cairn-kv/cairn/internal/programs/keylist"
 )
 
 // This file keeps the lists of --expand whole. A name that has no text, such as null or [], becomes
@@ -17,21 +18,19 @@ type list struct {
 	items int
 }
 
-// lists has each list of a source by its key.
+// lists has each list of a source.
 type lists struct {
-	byKey   map[string]list
-	longest int // key
+	byStart map[string]list // of the keys of its items: hosts/, or hosts[ as Spring writes them
 }
 
-// add keeps the longer of two lists with one key.
-func (ls *lists) add(l list) {
-	if ls.byKey == nil {
-		ls.byKey = map[string]list{}
+// add keeps the longer of two lists with one start.
+func (ls *lists) add(start string, l list) {
+	if ls.byStart == nil {
+		ls.byStart = map[string]list{}
 	}
-	if l.items >= ls.byKey[l.key].items {
-		ls.byKey[l.key] = l
+	if l.items >= ls.byStart[start].items {
+		ls.byStart[start] = l
 	}
-	ls.longest = max(ls.longest, len(l.key))
 }
 
 func (r *sourceReader) addSetting(e entry, dir string, s settings.Setting) error {
@@ -39,7 +38,7 @@ func (r *sourceReader) addSetting(e entry, dir string, s settings.Setting) error
 	switch {
 	case s.Kind == settings.Text:
 		if s.Value == "" { // as in YAML, when all items are commented out
-			r.lists.add(list{e, 0})
+			r.lists.add(e.key+"/", list{e, 0})
 		}
 		return r.add(e)
 	case e.key == "": // no key can stand for a list at the top of the whole store
@@ -49,7 +48,7 @@ func (r *sourceReader) addSetting(e entry, dir string, s settings.Setting) error
 	case s.Name == "":
 		e.key = strings.TrimSuffix(e.key, "/")
 	}
-	r.lists.add(list{e, s.Items})
+	r.lists.add(e.key+"/", list{e, s.Items})
 	if s.Items > 0 {
 		return spend(&r.keyBytes, len(e.key)+entryBytes)
 	}
@@ -61,13 +60,13 @@ func (r *sourceReader) addSetting(e entry, dir string, s settings.Setting) error
 // entries are sorted before and after it.
 func (r *sourceReader) addEmptyItems() error {
 	sorted := r.entries
-	for key, l := range r.lists.byKey {
+	for start, l := range r.lists.byStart {
 		for number := range l.items {
-			item := key + "/" + strconv.Itoa(number)
+			item := start + strconv.Itoa(number)
 			_, isText := sorted.search(item)
 			next, _ := sorted.search(item + "/")
 			isFolder := next < len(sorted) && strings.HasPrefix(sorted[next].key, item+"/")
-			if isText || isFolder || r.lists.byKey[item].items > 0 {
+			if isText || isFolder || r.lists.byStart[item+"/"].items > 0 {
 				continue
 			}
 			l.key = item + "/"
@@ -82,34 +81,24 @@ func (r *sourceReader) addEmptyItems() error {
 	return nil
 }
 
-// replacedKeys returns a function that takes each stored key that the files lack, in the order of
-// the keys. It reports whether the key is a part of an old list, or the old value of a null. Such a
-// key goes without --prune, as any other old value of a setting does. That includes the members of
-// an item, or the item that moves up to its number would inherit them.
-func (ls lists) replacedKeys() func(key string) bool {
-	// Keys with numbers, such as users/1042, may be a program's records. So a name without items
-	// replaces them only if they begin with item 0, which sorts first.
-	hadItems := map[string]bool{}
-	return func(key string) bool {
-		l, isList := ls.byKey[key]
-		isReplaced := isList && l.items == 0
-		for i := range min(len(key), ls.longest+1) {
-			if key[i] != '/' {
+// addListsInNames finds the lists that the names of settings spell out, such as hosts[0].
+func (r *sourceReader) addListsInNames() {
+	members := map[string]keylist.Members{}
+	for _, e := range r.entries {
+		for l := range keylist.Levels(e.key[len(r.prefix):]) {
+			if e.line == 0 || !strings.HasSuffix(l.Parent, "[") {
 				continue
 			}
-			name := key[:i]
-			item, _, _ := strings.Cut(key[i+1:], "/")
-			l, isList = ls.byKey[name]
-			if isList && isItemNumber(item) {
-				hadItems[name] = hadItems[name] || item == "0"
-				isReplaced = isReplaced || l.items > 0 || hadItems[name]
+			start := e.key[:len(r.prefix)+len(l.Parent)]
+			if members[start] == nil {
+				members[start] = keylist.Members{}
 			}
+			members[start][l.Number] = true
 		}
-		return isReplaced
 	}
-}
-
-func isItemNumber(text string) bool {
-	number, err := strconv.Atoi(text)
-	return err == nil && number >= 0 && strconv.Itoa(number) == text
+	for start, numbers := range members {
+		if items, isAll := numbers.List(); isAll {
+			r.lists.add(start, list{items: items})
+		}
+	}
 }

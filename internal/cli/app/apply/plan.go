@@ -76,6 +76,10 @@ type plan struct {
 	change  bulk.Change
 	counts  [actions]int64
 	secrets []string // says for each file why it needs a preview
+	// inherited is a key that would stay in an item of a list whose place another one takes, or "".
+	inherited string
+	// keyOfRevision has one of the present settings for each revision that has written some.
+	keyOfRevision map[int64]string
 	// These digests tell whether a later plan is the same. The keys of running programs come and
 	// go, so they do not count.
 	prefixSum hash.Hash
@@ -84,18 +88,20 @@ type plan struct {
 }
 
 // newPlan compares the files with the keys of a prefix. show gets each key that the plan writes.
-// prunes is asked for each key that the files lack.
 func newPlan(
 	files source, at bulk.Change, cluster uint64, present bulk.KeyStream,
-	prunes func(key string) bool, show func(a action, wanted, now *client.KeyValue),
+	prune bool, old *oldLists, show func(a action, wanted, now *client.KeyValue),
 ) (*plan, error) {
-	p := &plan{change: at, prefixSum: sha256.New(), keySum: sha256.New(), valueSum: sha256.New()}
+	p := &plan{change: at, prefixSum: sha256.New(), keySum: sha256.New(), valueSum: sha256.New(),
+		keyOfRevision: map[int64]string{}}
 	addTo(p.prefixSum, int64(cluster), []byte(at.Prefix))
-	return p, bulk.JoinKeys(files.stream(), present, func(wanted, now *client.KeyValue) error {
-		a := decide(wanted, now, wanted == nil && prunes(string(now.Key)))
+	err := bulk.JoinKeys(files.stream(), present, func(wanted, now *client.KeyValue) error {
+		a := decide(wanted, now, prune || (wanted == nil && old.isCutOff(string(now.Key))))
 		p.counts[a]++
+		old.note(a, wanted, now)
 		if now != nil && a != keepLeased && a != keepOther {
 			addTo(p.prefixSum, now.ModRevision, now.Key)
+			p.keyOfRevision[now.ModRevision] = string(now.Key)
 		}
 		switch a {
 		case refuseLeased:
@@ -118,6 +124,8 @@ func newPlan(
 		}
 		return nil
 	})
+	p.inherited = old.inherited()
+	return p, err
 }
 
 func (p *plan) add(a action, key, value []byte, now *client.KeyValue) {

@@ -116,6 +116,7 @@ func readSource(ctx context.Context, o sourceOptions) (*sourceReader, error) {
 	if err := r.addEmptyItems(); err != nil {
 		return nil, err
 	}
+	r.addListsInNames()
 	for i := 1; i < len(r.entries); i++ {
 		if a, b := r.entries[i-1], r.entries[i]; a.key == b.key {
 			return nil, fmt.Errorf("%s and %s give the same key, %q. Delete or rename one of "+

@@ -2,56 +2,30 @@ package runcmd
 
 import (
 	"iter"
-	"strconv"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/programs/keylist"
 )
 
 // This file lets a later layer replace a list whole. Otherwise a short list would keep the last
-// items of a longer one. Keys have no types, so a list is a name that has the numbers from 0 on
-// below it, without a gap, and nothing else: hosts/0 and hosts/1, or hosts[0] as Spring writes it.
-// So a lone hosts/1 overrides one item.
-
-// maxLevels bounds the levels of a key that can be lists. "cairn apply" writes no more.
-const maxLevels = 128
-
-// named stands for a member that has a name, where an item has its number.
-const named = -1
+// items of a longer one. That needs a name with nothing but items below it, so a lone hosts/1
+// overrides one item.
 
 // parentsOf yields the variable's name of each level above a setting, with the number of the item
-// that the setting has there, or named.
+// that the setting has there, or keylist.Named.
 func parentsOf(setting string) iter.Seq2[string, int] {
 	return func(yield func(string, int) bool) {
 		var parent strings.Builder
-		separator := byte('/')
-		for level := 0; setting != "" && level < maxLevels; level++ {
-			end := strings.IndexAny(setting, "/.[")
-			if end < 0 {
-				end = len(setting)
-			}
-			if !yield(parent.String(), itemNumber(separator, setting[:end])) ||
-				end == len(setting) {
+		for l := range keylist.Levels(setting) {
+			if !yield(parent.String(), l.Number) {
 				return
 			}
-			if level > 0 {
+			if l.Parent != "" {
 				parent.WriteByte('_')
 			}
-			parent.WriteString(variableName(strings.TrimSuffix(setting[:end], "]")))
-			separator, setting = setting[end], setting[end+1:]
+			parent.WriteString(variableName(strings.TrimSuffix(l.Member, "]")))
 		}
 	}
-}
-
-// itemNumber takes the part of a key behind a separator.
-func itemNumber(separator byte, part string) int {
-	digits, isClosed := strings.CutSuffix(part, "]")
-	number, err := strconv.Atoi(digits)
-	switch {
-	case err != nil || number < 0 || strconv.Itoa(number) != digits:
-		return named
-	case separator == '/' && !isClosed, separator == '[' && isClosed:
-		return number
-	}
-	return named // such as server.1 of ZooKeeper
 }
 
 // shape tells what the names of one layer stand for. All names are those of variables.
@@ -62,11 +36,11 @@ type shape struct {
 }
 
 func shapeOf(settings []setting, folders []string) shape {
-	members := map[string]map[int]bool{}
+	members := map[string]keylist.Members{}
 	note := func(path string) {
 		for parent, number := range parentsOf(path) {
 			if members[parent] == nil {
-				members[parent] = map[int]bool{}
+				members[parent] = keylist.Members{}
 			}
 			members[parent][number] = true
 		}
@@ -80,11 +54,7 @@ func shapeOf(settings []setting, folders []string) shape {
 
 	sh := shape{lists: map[string]bool{}, nothing: map[string]bool{}}
 	for name, numbers := range members {
-		count := 0
-		for numbers[count] {
-			count++
-		}
-		sh.lists[name] = count == len(numbers)
+		_, sh.lists[name] = numbers.List()
 	}
 	for _, folder := range folders {
 		if name := variableName(folder); members[name] == nil {
@@ -108,7 +78,7 @@ func (s setting) isReplaced(own, later []shape) bool {
 		}
 	}
 	for parent, number := range parentsOf(s.path) {
-		if number != named && hasList(own, parent) && hasList(later, parent) {
+		if number != keylist.Named && hasList(own, parent) && hasList(later, parent) {
 			return true
 		}
 	}
