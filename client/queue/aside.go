@@ -19,7 +19,7 @@ var ErrIDInUse = errors.New("the queue has another task with the ID")
 
 // AsidePrefix is the prefix of the tasks that are set aside. SetAside, Retry and List need
 // permission for it.
-func (q Queue) AsidePrefix() string { return q.Name + keylayout.AsideInfix }
+func (q Queue) AsidePrefix() string { return q.name() + keylayout.AsideInfix }
 
 // isAside takes the key NAME.failed/id. Its ID may be one that a producer has chosen: workers of
 // cairn 0.10.0 have set aside such keys, too.

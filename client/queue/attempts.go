@@ -14,7 +14,7 @@ import (
 //     see the claim of a task that does not exist.
 //   - The key ends with the ID, so the workers of an outer queue skip it.
 //   - They do not delete a counter, so each search for a task deletes the orphans.
-func (q Queue) counterKey(id string) string { return q.Name + keylayout.CounterInfix + id }
+func (q Queue) counterKey(id string) string { return q.name() + keylayout.CounterInfix + id }
 
 // deleteCounters deletes the counters of tasks that do not exist, with their failures.
 func (q Queue) deleteCounters(ctx context.Context, ids []string) error {

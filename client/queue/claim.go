@@ -31,12 +31,12 @@ type choice struct {
 
 func (c choice) attempt() int { return taskstate.Attempts(c.task, c.counter) + 1 }
 
-func (q Queue) taskKey(id string) string { return q.Name + "/" + id }
+func (q Queue) taskKey(id string) string { return q.name() + "/" + id }
 
-func (q Queue) claimKey(id string) string { return q.Name + keylayout.ClaimInfix + id }
+func (q Queue) claimKey(id string) string { return q.name() + keylayout.ClaimInfix + id }
 
 func (q Queue) idOf(task *mvccpb.KeyValue) string {
-	return strings.TrimPrefix(string(task.Key), q.Name+"/")
+	return strings.TrimPrefix(string(task.Key), q.name()+"/")
 }
 
 // claimFirst takes the first of some tasks that is still free. It returns nil if other workers were

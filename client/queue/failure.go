@@ -33,10 +33,10 @@ type Failure struct {
 	Time   time.Time // zero if it is not known
 }
 
-func (q Queue) failureKey(id string) string { return q.Name + keylayout.FailureInfix + id }
+func (q Queue) failureKey(id string) string { return q.name() + keylayout.FailureInfix + id }
 
 func (q Queue) asideFailureKey(id string) string {
-	return q.Name + keylayout.AsideFailureInfix + id
+	return q.name() + keylayout.AsideFailureInfix + id
 }
 
 // failure returns the record for a failure of this attempt.

@@ -47,10 +47,11 @@ type page struct {
 	claimsFromHere int                         // also those of later pages
 	next           string                      // the ID at which the next page begins, or ""
 	paused         bool
+	unmarked       bool
 }
 
 // ownReads is the number of operations in the request for a page.
-const ownReads = 4
+const ownReads = 5
 
 // readPage reads the first keys of a range, and further ranges at the same revision. It limits
 // claims and counters, too: after an outage, each task of a long queue has them.
@@ -64,7 +65,8 @@ func (q Queue) readPage(
 		first := client.WithLimit(limit)
 		reads := []client.Op{ids.get(prefixes[0], first),
 			claimIDs.get(prefixes[1], first, client.WithKeysOnly()), ids.get(prefixes[2], first),
-			client.OpGet(q.pauseKey(), client.WithCountOnly())}
+			client.OpGet(q.pauseKey(), client.WithCountOnly()),
+			client.OpGet(q.markKey(), client.WithCountOnly())}
 		return q.Client.Txn(ctx).Then(append(reads, further...)...).Commit()
 	})
 	if err != nil {
@@ -73,7 +75,7 @@ func (q Queue) readPage(
 
 	// The page ends where the first of the three reads has reached its limit.
 	p := &page{resp: resp, prefix: prefixes[0], claimsFromHere: int(rangeAt(resp, 1).Count),
-		paused: rangeAt(resp, 3).Count > 0}
+		paused: rangeAt(resp, 3).Count > 0, unmarked: rangeAt(resp, 4).Count == 0}
 	for i, prefix := range prefixes {
 		read := rangeAt(resp, i)
 		if !read.More {

@@ -9,7 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/programs/taskstate"
 )
 
-func (q Queue) pauseKey() string { return keylayout.PauseKey(q.Name) }
+func (q Queue) pauseKey() string { return keylayout.PauseKey(q.name()) }
 
 func (q Queue) notPaused() client.Cmp {
 	return client.Compare(client.Version(q.pauseKey()), "=", 0)

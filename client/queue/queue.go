@@ -4,7 +4,8 @@
 // commands of "cairn queue" share a queue with this package.
 //
 // A task is a key NAME/TIME without a lease, with the time in nanoseconds, as Add writes it.
-// Workers leave all other keys alone: see WithForeignKeys.
+// Workers leave all other keys alone: see WithForeignKeys. Add and Tasks declare the folder NAME/ a
+// queue, so that the other commands of cairn do not take its tasks for settings.
 //
 // The items are those of recipe.Queue. But that one does not know who works on an item, so do not
 // take items with both.
@@ -35,7 +36,7 @@ var ErrTaken = errors.New("another process has the task")
 // Queue is a queue with a name. It holds nothing; only Client and Name are required.
 type Queue struct {
 	Client *client.Client
-	Name   string
+	Name   string // a slash at its end makes no difference
 	// TTL is how long the task of a dead process is kept from others: whole seconds, 15 s if it is
 	// 0.
 	TTL time.Duration
@@ -65,26 +66,13 @@ type Task struct {
 	ended   *sync.Once // tells the worker
 }
 
+func (q Queue) name() string { return keylayout.QueueName(q.Name) }
+
 func (q Queue) validate() error {
-	if err := session.Validate(q.Name, q.TTL); err != nil {
+	if err := session.Validate(q.name(), q.TTL); err != nil {
 		return fmt.Errorf("queue %q: %w", q.Name, err)
 	}
 	return nil
-}
-
-// Add adds a task.
-func (q Queue) Add(ctx context.Context, value string) error {
-	if err := q.validate(); err != nil {
-		return err
-	}
-	for {
-		key := q.taskKey(keylayout.TaskID(time.Now()))
-		resp, err := q.Client.Txn(ctx).If(client.Compare(client.Version(key), "=", 0)).
-			Then(client.OpPut(key, value)).Commit()
-		if err != nil || resp.Succeeded {
-			return err
-		}
-	}
 }
 
 // Tasks hands out tasks in the order of the times at which they were added, and waits for new ones.
@@ -99,12 +87,12 @@ func (q Queue) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 			yield(nil, err)
 			return
 		}
-		foreign, pauses := q.newForeignKeys(ctx), q.newPauseNotes(ctx)
+		foreign, pauses, quota := q.newForeignKeys(ctx), q.newPauseNotes(ctx), q.newQuotaNotes(ctx)
 		for started := false; ; {
 			s, err := session.New(ctx, q.Client, q.TTL)
 			if err == nil {
 				started = true
-				if err = newWorker(q, s, foreign, pauses).work(ctx, yield); err == nil {
+				if err = newWorker(q, s, foreign, pauses, quota).work(ctx, yield); err == nil {
 					return
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/client/internal/ttl"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/programs/taskstate"
+	"github.com/cairn-kv/cairn/internal/wire/retry"
 )
 
 const (
@@ -25,10 +26,19 @@ const (
 // If this process no longer has the task, nothing happens and the error is ErrTaken. After another
 // error, it may still have it: call Release again, or leave the loop.
 func (t *Task) Release(ctx context.Context) error {
-	// The version of the task counts its failures. An operator may have deleted the task.
-	count := client.OpTxn([]client.Cmp{client.Compare(client.Version(t.key), ">", 0)},
-		[]client.Op{client.OpPut(t.key, "", client.WithIgnoreValue(), client.WithIgnoreLease()),
-			client.OpPut(t.w.q.failureKey(t.ID), t.failure().Encode())},
+	// The version of the task counts its failures.
+	writes := []client.Op{client.OpPut(t.key, "", client.WithIgnoreValue(), client.WithIgnoreLease()),
+		client.OpPut(t.w.q.failureKey(t.ID), t.failure().Encode())}
+	err := t.release(ctx, writes)
+	if retry.IsQuotaExceeded(err) { // without the record, it needs no room
+		return t.release(ctx, writes[:1])
+	}
+	return err
+}
+
+func (t *Task) release(ctx context.Context, writes []client.Op) error {
+	// An operator may have deleted the task.
+	count := client.OpTxn([]client.Cmp{client.Compare(client.Version(t.key), ">", 0)}, writes,
 		t.deleteRecords())
 
 	for doublings := t.Failures; ; doublings++ {

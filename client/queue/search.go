@@ -20,9 +20,10 @@ const (
 
 // found is the result of a search.
 type found struct {
-	free   []choice // the oldest tasks that nobody has; none if the queue is paused
-	paused bool
-	rev    int64 // without a task: the revision since which the queue may have changed
+	free     []choice // the oldest tasks that nobody has; none if the queue is paused
+	paused   bool
+	unmarked bool  // the queue lacks its mark
+	rev      int64 // without a task: the revision since which the queue may have changed
 }
 
 func (w *worker) search(ctx context.Context) (found, error) {
@@ -46,8 +47,15 @@ func (w *worker) searchAll(ctx context.Context) (found, error) {
 		if err != nil {
 			return found{}, err
 		}
+		moved, err := w.q.adoptStrays(ctx, p.keys)
+		if err != nil {
+			return found{}, err
+		}
+		if moved { // they may be older than the tasks of this page
+			continue
+		}
 		if p.paused {
-			return found{paused: true, rev: p.resp.Header.Revision}, nil
+			return found{paused: true, unmarked: p.unmarked, rev: p.resp.Header.Revision}, nil
 		}
 		if rev == 0 {
 			w.claims = p.claimsFromHere
@@ -61,7 +69,7 @@ func (w *worker) searchAll(ctx context.Context) (found, error) {
 		passed += before
 		if len(free) > 0 || p.next == "" {
 			w.passed = min(passed, w.claims+maxForeign, longestPage)
-			return found{free: free, rev: rev}, nil
+			return found{free: free, unmarked: p.unmarked, rev: rev}, nil
 		}
 		ids.from, limit = p.nextOwn(), min(pageGrowth*limit, longestPage)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/internal/session"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/wire/retry"
 )
 
 // worker is one loop over the tasks, for as long as its session lasts.
@@ -25,14 +26,18 @@ type worker struct {
 	rivalry rivalry
 	foreign *foreignKeys
 	pauses  *pauseNotes
+	quota   *quotaNotes
 
 	background sync.WaitGroup         // see EndInBackground
+	searched   bool                   // it has called search
 	swept      bool                   // it has called sweepFailures
 	sweepFrom  atomic.Pointer[string] // the ID at which prepareAside goes on
 }
 
-func newWorker(q Queue, s *concurrency.Session, foreign *foreignKeys, pauses *pauseNotes) *worker {
-	return &worker{q: q, s: s, foreign: foreign, pauses: pauses,
+func newWorker(
+	q Queue, s *concurrency.Session, foreign *foreignKeys, pauses *pauseNotes, quota *quotaNotes,
+) *worker {
+	return &worker{q: q, s: s, foreign: foreign, pauses: pauses, quota: quota,
 		rivalry: rivalry{choices: 1, mostChoices: mostChoices}}
 }
 
@@ -45,7 +50,7 @@ func (w *worker) work(ctx context.Context, yield func(*Task, error) bool) error 
 	defer context.AfterFunc(w.s.Ctx(), cancel)()
 	for {
 		task, err := w.take(ctx)
-		if w.pauseAfter(ctx, err) {
+		if w.quota.pauseAfter(ctx, err) || w.pauseAfter(ctx, err) {
 			continue
 		}
 		if err != nil || !yield(task, nil) {
@@ -68,6 +73,9 @@ func (w *worker) take(ctx context.Context) (*Task, error) {
 		began := time.Now()
 		f, err := w.search(ctx)
 		if err != nil {
+			return nil, err
+		}
+		if err := w.declare(ctx, f); err != nil {
 			return nil, err
 		}
 		w.pauses.note(f.paused)
@@ -101,6 +109,19 @@ func (w *worker) take(ctx context.Context) (*Task, error) {
 	}
 }
 
+// declare writes a missing mark at the start, and when there are tasks. So a worker that waits does
+// not bring back a queue that somebody has removed.
+func (w *worker) declare(ctx context.Context, f found) error {
+	if f.unmarked && (!w.searched || len(f.free) > 0) {
+		// Without room for the mark, the worker must still do the tasks that make room.
+		if _, err := w.q.Client.Do(ctx, w.q.declaration()); err != nil && !retry.IsQuotaExceeded(err) {
+			return err
+		}
+	}
+	w.searched = true
+	return nil
+}
+
 // idle waits for a change after a revision at which no task was free.
 func (w *worker) idle(ctx context.Context, rev int64) error {
 	if !w.swept && w.claims == 0 {
@@ -116,7 +137,7 @@ func (w *worker) idle(ctx context.Context, rev int64) error {
 func (q Queue) awaitChange(ctx context.Context, rev int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	added := q.Client.Watch(ctx, q.Name+"/", client.WithPrefix(), client.WithRev(rev),
+	added := q.Client.Watch(ctx, q.name()+"/", client.WithPrefix(), client.WithRev(rev),
 		client.WithFilterDelete())
 	back := q.Client.Watch(ctx, q.claimKey(""), client.WithPrefix(), client.WithRev(rev),
 		client.WithFilterPut())

@@ -24,6 +24,7 @@ type Choice struct {
 	// Preview, if set, has the keys of Range. Those that differ from it are left alone.
 	Preview *Preview
 	Values  bool // Step.Now is needed also for objects of Kubernetes, which costs a read each
+	Unseen  bool // the plan will be written, and the user has seen no preview of it
 }
 
 // Action is the write that would make a key as it was.
@@ -87,8 +88,11 @@ func roleOf(kv *client.KeyValue) Reason {
 
 // staysAsItIs reports whether a reset or a deletion would harm the work of others. A missing key of
 // these roles comes back like a setting.
-func (c Choice) staysAsItIs(now *client.KeyValue) bool {
-	switch layoutRoleOf(now) {
+func (c Choice) staysAsItIs(d difference) bool {
+	if d.noTask { // a queue's first worker may still come, so only a preview allows a deletion
+		return d.old == nil && c.Revisions == nil && c.Unseen
+	}
+	switch layoutRoleOf(d.now) {
 	case keylayout.RoleJob:
 		return true // with an older record, or with none, the job runs twice in its period
 	case keylayout.RoleTask, keylayout.RoleMark:
@@ -103,6 +107,7 @@ type difference struct {
 	now          *client.KeyValue
 	leaseEnded   bool // that of old
 	changedLater bool // than the revisions to undo, or the preview
+	noTask       bool // now has the form of a task, but its folder is no queue
 }
 
 func (d difference) isEmpty() bool {
@@ -137,7 +142,7 @@ func (c Choice) decide(d difference) Step {
 		s.Left = ChangedLater
 	case !chosen && c.Revisions == nil:
 		s.Left = NotChosen
-	case d.now != nil && !named && c.staysAsItIs(d.now):
+	case d.now != nil && !named && c.staysAsItIs(d):
 		s.Left = NoSetting
 	}
 	return s

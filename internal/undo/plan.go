@@ -8,6 +8,8 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/bulk"
+	"github.com/cairn-kv/cairn/internal/programs/declared"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
@@ -32,6 +34,7 @@ type Plan struct {
 	onStep   func(Step) error
 	expected bulk.Spool // the keys that the plan puts, without values
 	leased   leasedKeys
+	queues   *declared.Judge
 	written  map[string]bool    // the first keys of Writes
 	alive    map[int64]bool     // by lease
 	roots    map[kube.Root]bool // whether an API server has a prefix
@@ -45,8 +48,8 @@ func NewPlan(cluster Cluster, source Source, choice Choice, onStep func(Step) er
 		leased: leasedKeys{writes: bulk.Spool{Order: bulk.ByKey},
 			newest: map[leasedPlace]int64{}},
 		cluster: cluster, source: source, choice: choice, onStep: onStep,
-		written: map[string]bool{},
-		alive:   map[int64]bool{}, roots: map[kube.Root]bool{}, reviews: map[kube.Root]*Review{}}
+		written: map[string]bool{}, queues: declared.NewJudge(cluster.Client),
+		alive: map[int64]bool{}, roots: map[kube.Root]bool{}, reviews: map[kube.Root]*Review{}}
 	p.Writes.Refused = &p.Refused
 	return p
 }
@@ -102,6 +105,13 @@ func (p *Plan) consider(ctx context.Context, d difference) error {
 			return err
 		}
 		d.changedLater = d.changedLater || ChangedSince(seen, d.now)
+	}
+	if layoutRoleOf(d.now) == keylayout.RoleTask {
+		role, err := p.queues.RoleOf(ctx, d.now)
+		if err != nil {
+			return err
+		}
+		d.noTask = role != keylayout.RoleTask
 	}
 	s := p.choice.decide(d)
 	keepsValue := s.Action == Reset && (s.Left == NotChosen || s.Left == ChangedLater)

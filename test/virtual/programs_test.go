@@ -48,7 +48,7 @@ func (r *run) keepViewingPrograms() (check func()) {
 // setTaskAside lets the number of tasks rise, and fall back to one.
 func setTaskAside(ctx context.Context, k *client.Client, n int) error {
 	key := asideTasks + keylayout.TaskID(time.Now())
-	ops := []client.Op{client.OpPut(key, "task")}
+	ops := []client.Op{client.OpPut(key, "task"), client.OpPut(keylayout.MarkKey("viewed"), "")}
 	if n%7 == 0 {
 		ops = append(ops, client.OpDelete(asideTasks, client.WithRange(key)))
 	}

@@ -42,6 +42,8 @@ func TestTheMetricsOfProgramsAreRightOrUnknownAfterEachMishap(t *testing.T) {
 				require.Equal(t, want, s.programsAt(m), m.Name)
 			}
 		}
+		s.put(keylayout.MarkKey("old"), "")
+		s.put(keylayout.MarkKey("new"), "")
 		s.put("old"+aside, "task")
 		allSay("old")
 		backup := s.savedSnapshot()

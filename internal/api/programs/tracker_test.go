@@ -203,6 +203,8 @@ func TestALongQueueIsCutAndHidesNoOtherProblem(t *testing.T) {
 		m.put(taskKey("a/", n), "task", 0)
 	}
 	m.put(taskKey("z"+keylayout.AsideInfix, 0), "task", 0)
+	m.put(keylayout.MarkKey("a"), "", 0)
+	m.put(keylayout.MarkKey("z"), "", 0)
 	m.putJob("zz", "exit status 3")
 	for done := 0; done < tasks-300; done += 700 {
 		m.delete(wire.Range{Lo: "a/", Hi: taskKey("a/", done)})

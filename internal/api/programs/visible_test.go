@@ -35,6 +35,7 @@ func TestAUserSeesAProgramOnlyWithAllItsKeys(t *testing.T) {
 	m.putInstance("a/web", "h:1")
 	m.putJob("a/job", "exit status 3")
 	m.put(taskKey("b/mails"+keylayout.AsideInfix, 0), "task", 0)
+	m.put(keylayout.MarkKey("b/mails"), "", 0)
 	all := m.snapshot().Report
 	for _, c := range []struct {
 		prefix   string

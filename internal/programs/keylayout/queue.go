@@ -16,11 +16,23 @@ const (
 	AsideFailureInfix = ClaimInfix + "set-aside/"
 
 	pauseInfix = ClaimInfix + "paused/"
-	pauseID    = "0000000000000000000"
+	// markInfix looks like the counters of an inner queue that has no tasks. So cairn 0.11.0 takes
+	// the mark for no task and no setting, and none of its workers deletes it.
+	markInfix = ClaimInfix + "queue" + CounterInfix
+	noTask    = "0000000000000000000" // ends the keys that belong to the whole queue
 )
 
+// QueueName returns the one form of a name: NAME/ and NAME are the same queue.
+func QueueName(name string) string { return strings.TrimRight(name, "/") }
+
+// MarkKey returns the key that declares a queue.
+func MarkKey(queue string) string { return queue + markInfix + noTask }
+
+// MarkValue is the value of a MarkKey. No reader depends on it.
+const MarkValue = `{"version":1}`
+
 // PauseKey returns the key of a queue during whose life no worker takes a task.
-func PauseKey(queue string) string { return queue + pauseInfix + pauseID }
+func PauseKey(queue string) string { return queue + pauseInfix + noTask }
 
 // QueuePart says what a key is to its queue.
 type QueuePart int
@@ -34,12 +46,14 @@ const (
 	PartAside
 	PartAsideFailure
 	PartPause
+	PartMark
 )
 
 var queueInfixes = []struct {
 	infix string
 	part  QueuePart
 }{
+	{markInfix, PartMark}, // the first one, because it ends like that of the counters
 	{ClaimInfix, PartClaim},
 	{CounterInfix, PartCounter},
 	{FailureInfix, PartFailure},
@@ -56,7 +70,7 @@ type QueueKey struct {
 	Part  QueuePart
 }
 
-// QueueKeyOf recognises the keys of a queue.
+// QueueKeyOf recognises the keys that have the form of those of a queue.
 func QueueKeyOf(key string, lease int64) (_ QueueKey, ok bool) {
 	k, ok := SplitQueueKey(key)
 	if !ok {
@@ -72,7 +86,8 @@ func SplitQueueKey(key string) (_ QueueKey, ok bool) {
 	if id := key[len(folder):]; IsTaskID(id) {
 		for _, i := range queueInfixes {
 			queue, ok := strings.CutSuffix(folder, i.infix)
-			if ok && (i.part != PartPause || id == pauseID) {
+			isOfQueue := i.part == PartPause || i.part == PartMark
+			if ok && (!isOfQueue || id == noTask) {
 				return QueueKey{queue, id, i.part}, true
 			}
 		}

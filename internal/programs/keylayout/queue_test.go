@@ -21,14 +21,16 @@ func TestEachKeyOfAQueueHasItsPartAndItsRole(t *testing.T) {
 		{".failed/", 0, PartAside, RoleTask},
 		{".taken/set-aside/", 0, PartAsideFailure, RoleClaim},
 		{".taken/paused/", 0, PartPause, RoleClaim},
+		{".taken/queue.taken/attempts/", 0, PartMark, RoleClaim},
 	} {
-		key := "shop/mails" + c.infix + pauseID
+		key := "shop/mails" + c.infix + noTask
 		got, ok := QueueKeyOf(key, c.lease)
 		require.True(t, ok, key)
-		require.Equal(t, QueueKey{"shop/mails", pauseID, c.part}, got)
+		require.Equal(t, QueueKey{"shop/mails", noTask, c.part}, got)
 		require.Equal(t, c.role, RoleOf(key, `{"version":1}`, c.lease), key)
 	}
 	require.Equal(t, "mails.taken/paused/0000000000000000000", PauseKey("mails"))
+	require.Equal(t, "mails.taken/queue.taken/attempts/0000000000000000000", MarkKey("mails"))
 }
 
 func TestOtherKeysBelongToNoQueue(t *testing.T) {

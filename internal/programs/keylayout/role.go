@@ -18,7 +18,7 @@ const (
 	RoleMark     Role = "drain mark"   // takes an instance out of its service
 	RoleLock     Role = "lock"         // holds, or waits for, a lock or an election
 	RoleTask     Role = "task"         // of a queue, also one that is set aside
-	RoleClaim    Role = "claim"        // a hold on a task, its attempts or failure, a queue's pause
+	RoleClaim    Role = "claim"        // a queue's key below NAME.taken/, such as a hold on a task
 	RoleJob      Role = "job's record" // the last run of "cairn lock --once-per"
 
 	RoleRecord Role = "instance's record" // what an instance of "cairn run" says about itself
@@ -40,8 +40,11 @@ const (
 	JobSuffix = ".last-run"
 )
 
-// RoleOf returns the role of a key. A key that could also be a setting is one: a wrong task is
-// deleted by a worker, and a wrong instance is missing among the variables of a program.
+// RoleOf returns the role that a key shows by itself. A key that could also be a setting is one: a
+// wrong instance is missing among the variables of a program.
+//
+// RoleTask only says that the key is a task if its folder is a queue. Ask Queues.RoleOf before you
+// leave such a key out, or treat it otherwise than a setting.
 //
 // Only RoleInstance and RoleJob depend on the value. Without it, such a key is a setting or a lock.
 func RoleOf(key, value string, lease int64) Role {

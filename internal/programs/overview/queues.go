@@ -18,7 +18,7 @@ import (
 // OldTaskAge is the age from which a task that no worker has is a problem.
 const OldTaskAge = time.Hour
 
-// Queue is a queue that has tasks, or is paused.
+// Queue is a folder that was declared a queue.
 type Queue struct {
 	Name string `json:"name"`
 	// These count the tasks in each taskstate.State.
@@ -67,7 +67,7 @@ type Task struct {
 // aside come last.
 func (v *View) Tasks(queue string, perState int) (tasks []Task) {
 	keys := v.queues[queue]
-	if keys == nil {
+	if keys == nil || !keys.isDeclared() {
 		return nil
 	}
 	counts := map[taskstate.State]int{}
@@ -89,11 +89,11 @@ func (v *View) Tasks(queue string, perState int) (tasks []Task) {
 	return tasks
 }
 
-// queues has the keys of each queue by its name.
+// queues has the keys of each queue by its name, also of a folder that may be declared later.
 type queues map[string]*queueKeys
 
 // queueKeys has the keys of each keylayout.QueuePart by their IDs.
-type queueKeys [keylayout.PartPause + 1]map[string]queueKey
+type queueKeys [keylayout.PartMark + 1]map[string]queueKey
 
 type queueKey struct {
 	created  int64
@@ -154,12 +154,25 @@ func (q queues) delete(name string) {
 
 func (q queues) list(now time.Time) (all []Queue) {
 	for _, name := range slices.Sorted(maps.Keys(q)) {
-		// Records without a task make no queue.
-		if queue := q[name].summary(name, now); queue != (Queue{Name: name}) {
+		if !q[name].isDeclared() {
+			continue // its keys are settings
+		}
+		// The records that an earlier release has left behind make no queue without a task.
+		queue := q[name].summary(name, now)
+		if queue != (Queue{Name: name}) || q[name][keylayout.PartMark] != nil {
 			all = append(all, queue)
 		}
 	}
 	return all
+}
+
+func (k *queueKeys) isDeclared() bool {
+	for part, keys := range k {
+		if keys != nil && keylayout.QueuePart(part).Declares() {
+			return true
+		}
+	}
+	return false
 }
 
 func (k *queueKeys) summary(name string, now time.Time) Queue {

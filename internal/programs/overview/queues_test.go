@@ -80,6 +80,8 @@ func TestOldTasksAreAProblemUnlessTheQueueIsPaused(t *testing.T) {
 		return kinds
 	}
 	putQueueKeys(v, Key{Name: "mails/" + taskOfAge(OldTaskAge)})
+	require.Empty(t, v.At(queueNow).Queues, "it is a setting so far")
+	putQueueKeys(v, Key{Name: keylayout.MarkKey("mails")})
 	require.Empty(t, kinds(queueNow.Add(-time.Second)))
 	require.Equal(t, []ProblemKind{TasksOld}, kinds(queueNow))
 
@@ -94,6 +96,7 @@ func TestOldTasksAreAProblemUnlessTheQueueIsPaused(t *testing.T) {
 
 func viewWithTasks(tasks int) *View {
 	v := New()
+	v.Put(Key{Name: keylayout.MarkKey("mails")})
 	for i := range tasks {
 		v.Put(Key{Name: "mails/" + taskOfAge(time.Duration(i))})
 	}

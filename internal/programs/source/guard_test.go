@@ -132,7 +132,7 @@ func TestOnlyTheWriteOfAConfirmationCounts(t *testing.T) {
 	for _, inBackup := range []bool{true, false} {
 		update := follow.Update{Changes: confirmation, Listed: inBackup}
 		guard.See(update)
-		require.True(t, changesAny(update, restored), "the reader must check again")
+		require.True(t, changesAny(update, restored, nil), "the reader must check again")
 		checked, err := guard.Check(restored, at, nil)
 		require.NoError(t, err)
 		require.Equal(t, inBackup, checked.LacksKeys())

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/programs/declared"
 	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
@@ -62,12 +63,13 @@ func recallLayer(
 func readAt(
 	ctx context.Context, c *client.Client, prefix string, revision int64,
 ) (keys []*mvccpb.KeyValue, _ error) {
-	bytes := 0
+	bytes, queues := 0, declared.NewJudge(c, prefix)
+	queues.Revision = revision
 	for kv, err := range c.Prefix(ctx, prefix, client.WithRev(revision)) {
 		if err != nil {
 			return nil, err
 		}
-		if hasRole(kv) {
+		if queues.IsTask(ctx, kv) || hasRole(kv) {
 			continue
 		}
 		keys, bytes = append(keys, kv), bytes+len(kv.Key)+len(kv.Value)
@@ -75,5 +77,5 @@ func readAt(
 			return nil, errForgotten // no program has run with these
 		}
 	}
-	return keys, nil
+	return queues.Settings(ctx, keys)
 }

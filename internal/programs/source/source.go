@@ -15,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/programs/declared"
 	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
@@ -72,7 +73,9 @@ func (s Source) Read(ctx context.Context, c *client.Client) (Reading, error) {
 // and goes on after a pause. After an error, it gives the settings again, even the same ones.
 func (s Source) Follow(ctx context.Context, c *client.Client) iter.Seq2[Reading, error] {
 	return func(yield func(Reading, error) bool) {
-		cfg := follow.Config{MaxKeys: maxKeys, MaxBytes: maxBytes, Skip: hasRole}
+		queues := declared.NewJudge(c, s.Prefixes...)
+		cfg := follow.Config{MaxKeys: maxKeys, MaxBytes: maxBytes,
+			Skip: func(kv *mvccpb.KeyValue) bool { return queues.IsTask(ctx, kv) || hasRole(kv) }}
 		for _, prefix := range s.Prefixes {
 			if r := follow.Prefix(prefix); !slices.Contains(cfg.Ranges, r) {
 				cfg.Ranges = append(cfg.Ranges, r)
@@ -84,6 +87,7 @@ func (s Source) Follow(ctx context.Context, c *client.Client) iter.Seq2[Reading,
 			if s.Guard != nil {
 				s.Guard.See(update)
 			}
+			queues.Follow(update)
 			next := Reading{At: f.Position()}
 			tooLarge, isTooLarge := errors.AsType[*follow.TooLargeError](err)
 			switch {
@@ -91,10 +95,13 @@ func (s Source) Follow(ctx context.Context, c *client.Client) iter.Seq2[Reading,
 				continue
 			case isTooLarge:
 				next, err = s.refuse(ctx, c, tooLarge)
-			case err == nil && last != nil && !update.Listed && !changesAny(update, last):
+			case err == nil && last != nil && !update.Listed && !changesAny(update, last, queues.Known):
 				continue
 			case err == nil:
-				next.Settings = s.Settings(revisionOf(update), s.keysIn(f))
+				var keys [][]*mvccpb.KeyValue
+				if keys, err = s.keysIn(ctx, f, queues); err == nil {
+					next.Settings = s.Settings(revisionOf(update), keys)
+				}
 			}
 			last = next.Settings
 			if err == nil && s.Guard != nil && !s.guard(ctx, c, &next, yield) {
@@ -127,14 +134,17 @@ func (s Source) guard(
 	}
 }
 
-// changesAny reports whether an update writes a setting, takes one of the last settings away, or
-// confirms a loss.
-func changesAny(update follow.Update, last *rollout.Settings) bool {
+// changesAny reports whether an update writes a setting, takes one of the last settings away,
+// declares a queue, or confirms a loss.
+func changesAny(update follow.Update, last *rollout.Settings, queues keylayout.Queues) bool {
 	return slices.ContainsFunc(update.Changes, func(c follow.Change) bool {
 		had := slices.ContainsFunc(last.Keys, func(keys []*mvccpb.KeyValue) bool {
 			return len(follow.Key(string(c.KV.Key)).Of(keys)) > 0
 		})
-		return had || (c.Kind == follow.Put && (!hasRole(c.KV) || loss.IsConfirmation(c.KV)))
+		key := string(c.KV.Key)
+		isSetting := queues.RoleOf(key, string(c.KV.Value), c.KV.Lease) == keylayout.RoleSetting
+		_, isMark := keylayout.MarkOf(key)
+		return had || (c.Kind == follow.Put && (isSetting || isMark))
 	})
 }
 
@@ -146,17 +156,25 @@ func revisionOf(update follow.Update) int64 {
 	return update.Changes[len(update.Changes)-1].KV.ModRevision
 }
 
-func (s Source) keysIn(f *follow.Follower) (keys [][]*mvccpb.KeyValue) {
+// keysIn leaves out the tasks that the follower has got before their queue was declared.
+func (s Source) keysIn(
+	ctx context.Context, f *follow.Follower, queues *declared.Judge,
+) (keys [][]*mvccpb.KeyValue, _ error) {
 	for _, prefix := range s.Prefixes {
-		keys = append(keys, f.Keys(follow.Prefix(prefix)))
+		settings, err := queues.Settings(ctx, f.Keys(follow.Prefix(prefix)))
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, settings)
 	}
-	return keys
+	return keys, nil
 }
 
-// hasRole keeps locks, tasks, instances and confirmations out: they may lie below a prefix.
+// hasRole keeps locks, instances and confirmations out: they may lie below a prefix. Only a
+// declared.Judge knows the tasks.
 func hasRole(kv *mvccpb.KeyValue) bool {
-	return loss.IsConfirmation(kv) ||
-		keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease) != keylayout.RoleSetting
+	role := keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease)
+	return loss.IsConfirmation(kv) || (role != keylayout.RoleSetting && role != keylayout.RoleTask)
 }
 
 // refuse returns the settings that stand for too many keys.

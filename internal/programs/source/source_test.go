@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
@@ -24,6 +25,7 @@ func TestAQueueBelowAPrefixCountsForNoLimit(t *testing.T) {
 	shop := Source{Prefixes: []string{"shop/"}}
 
 	server.Set("shop/size=1")
+	server.Set(keylayout.MarkKey("shop/mails") + "=" + keylayout.MarkValue)
 	fill("shop/mails/%019d")
 	good, err := shop.Read(t.Context(), c)
 	require.NoError(t, err)

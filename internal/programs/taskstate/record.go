@@ -8,6 +8,7 @@
 //	NAME.failed/ID              a task that is set aside
 //	NAME.taken/set-aside/ID     its last failure: a Record
 //	NAME.taken/paused/00...0    the pause of the queue: a Record
+//	keylayout.MarkKey(NAME)     declares the queue
 //
 // The claims of cairn 0.10.0 are empty, and it writes no Record. testdata has the records that each
 // later release must read.

@@ -63,3 +63,9 @@ func IsRateLimited(err error) bool {
 	return err != nil && (strings.Contains(err.Error(), rateExceeded) ||
 		strings.Contains(err.Error(), rpctypes.ErrorDesc(rpctypes.ErrGRPCRequestTooManyRequests)))
 }
+
+// IsQuotaExceeded reports whether a server has refused a write beyond the quota of a prefix.
+func IsQuotaExceeded(err error) bool {
+	return status.Code(err) == codes.ResourceExhausted &&
+		strings.Contains(err.Error(), "cairn: quota of ")
+}

@@ -222,6 +222,7 @@ CairnJobHangs() {
 # The ID of a task is the time at which it was added.
 CairnTasksOld() {
 	app queue add queues/new task >/dev/null
+	app queue add queues/mails task >/dev/null
 	app queue pause queues/paused >/dev/null
 	for queue in paused mails; do app put "queues/$queue/$(date -d '-61 minutes' +%s%N)" task >/dev/null; done
 	fires_once queues/mails
@@ -250,8 +251,9 @@ scrape_every() {
 # More queues have a problem than the metrics have room for.
 CairnProgramsUnknown() {
 	scrape_every 10s # a scrape fails after its interval, and a busy machine needs seconds for these series
-	for i in {1..79}; do
-		jq -n --arg i "$i" '{success: [range(128) | {request_put: {key: ("many/\($i)-\(.).failed/1700000000000000000" | @base64)}}]}' |
+	for i in {1..158}; do
+		jq -n --arg i "$i" '{success: [range(64) | "many/\($i)-\(.)" | (. + ".failed/", . + ".taken/set-aside/") |
+			{request_put: {key: (. + "1700000000000000000" | @base64)}}]}' |
 			curl -sf -o /dev/null "${client[m1]}/v3/kv/txn" -d @- || fail "txn"
 	done
 	fires

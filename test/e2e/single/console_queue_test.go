@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 const asideID = "1799155200000000000"
@@ -84,7 +85,8 @@ func TestTheOverviewHasTheOldestTasksOfOneQueue(t *testing.T) {
 	const path = "/cairn/v1/inspect/overview"
 	p := openUndoPage(t)
 	ops := []client.Op{client.OpPut("q.failed/"+asideID, "secret"),
-		client.OpPut("q/inner/"+asideID, "")}
+		client.OpPut("q/inner/"+asideID, ""), client.OpPut(keylayout.MarkKey("q"), ""),
+		client.OpPut(keylayout.MarkKey("q/inner"), "")}
 	for i := range 60 {
 		ops = append(ops, client.OpPut(fmt.Sprintf("q/17991552000000001%02d", i), "secret"))
 	}

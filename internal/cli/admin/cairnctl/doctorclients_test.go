@@ -50,7 +50,8 @@ func TestTheDoctorListsTheProgramsThatAUserMayRead(t *testing.T) {
 	for n := range 11 {
 		putFailedJob(m, fmt.Sprint("shop/job", n))
 	}
-	m.Put(0, "bank/mails"+keylayout.AsideInfix+keylayout.TaskID(time.Now()), "task")
+	m.Put(0, "bank/mails"+keylayout.AsideInfix+keylayout.TaskID(time.Now()), "task",
+		keylayout.MarkKey("bank/mails"), keylayout.MarkValue)
 	out := doctorOf(t, "--endpoints", m.Endpoints()[0])
 	require.Contains(t, out, "note    job shop/job0: has failed on vm1")
 	require.Contains(t, out, "note    queue bank/mails: has set aside 1 failed task")

@@ -201,7 +201,8 @@ func (u *undo) begin(ctx context.Context, c *client.Client) error {
 	}
 	u.access = cluster.Access
 	choice := planner.Choice{Range: u.Range(), Changed: u.resetChanged, Created: u.deleteCreated,
-		Named: u.Names, Revisions: u.revisions, Preview: u.seen, Values: u.values}
+		Named: u.Names, Revisions: u.revisions, Preview: u.seen, Values: u.values,
+		Unseen: u.yes && u.previewed == 0}
 	u.found, u.progress = differences{}, u.NewProgress("comparing: %s keys")
 	u.plan = planner.NewPlan(cluster, source{&u.OldKeys, c, u.sourceFlags, u.momentOf}, choice,
 		u.show)

@@ -19,6 +19,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/bulk"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/cli/frame/layout"
+	"github.com/cairn-kv/cairn/internal/programs/declared"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 // exitDrift is no code of a failure, so a script can tell drift from an outage.
@@ -203,6 +205,11 @@ func (a *apply) doubtOfPrune(p *plan) string {
 	if p.counts[remove] > 0 && strings.Trim(a.prefix, "/") == "" {
 		return fmt.Sprintf("the prefix %q may come from an empty variable", a.prefix)
 	}
+	for _, w := range p.change.Writes {
+		if w.Delete && keylayout.RoleOf(w.Key, "", 0) == keylayout.RoleTask {
+			return words.Shown(w.Key) + " may be a task that waits for the first worker of a queue"
+		}
+	}
 	for _, g := range a.gaps {
 		if g.losesKeys(p.change.Writes) {
 			return words.Shown(g.path) + " is empty, maybe because a step has failed or a " +
@@ -235,8 +242,10 @@ func (a *apply) plan(
 	if err != nil {
 		return nil, err
 	}
+	queues := declared.NewJudge(c, a.prefix)
+	roleOf := func(kv *client.KeyValue) (keylayout.Role, error) { return queues.RoleOf(ctx, kv) }
 	return newPlan(a.files, bulk.Change{Prefix: a.prefix, Revision: header.Revision},
-		header.ClusterId, present, a.prune, old, show)
+		header.ClusterId, present, roleOf, a.prune, old, show)
 }
 
 func (a *apply) showPlan(ctx context.Context, c *client.Client) (*plan, error) {

@@ -34,28 +34,31 @@ const (
 // marks has the sign that a preview gives each action that writes.
 var marks = map[action]byte{create: '+', update: '~', remove: '-'}
 
+// roleFunc returns the role of a key, as declared.Judge knows it.
+type roleFunc func(*client.KeyValue) (keylayout.Role, error)
+
 // otherRole returns the first role of some keys that is not a setting, or "". A key may be nil.
-func otherRole(keys ...*client.KeyValue) keylayout.Role {
+func otherRole(roleOf roleFunc, keys ...*client.KeyValue) (keylayout.Role, error) {
 	for _, kv := range keys {
 		if kv == nil {
 			continue
 		}
-		role := keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease)
-		if role != keylayout.RoleSetting {
-			return role
+		if role, err := roleOf(kv); role != keylayout.RoleSetting || err != nil {
+			return role, err
 		}
 	}
-	return ""
+	return "", nil
 }
 
-// decide takes a key as the files want it, and as it is. One of them may be nil.
-func decide(wanted, now *client.KeyValue, prune bool) action {
+// decide takes a key as the files want it, and as it is. One of them may be nil. other is
+// their otherRole.
+func decide(wanted, now *client.KeyValue, other keylayout.Role, prune bool) action {
 	switch {
 	case now.GetLease() != 0 && wanted == nil:
 		return keepLeased
 	case now.GetLease() != 0: // with the lease it would expire; without, its owner could not end it
 		return refuseLeased
-	case wanted == nil && otherRole(now) != "":
+	case wanted == nil && other != "":
 		return keepOther
 	case wanted == nil && prune:
 		return remove
@@ -63,7 +66,7 @@ func decide(wanted, now *client.KeyValue, prune bool) action {
 		return keepExtra
 	case now != nil && bytes.Equal(wanted.Value, now.Value):
 		return keepEqual
-	case otherRole(now, wanted) != "": // no later apply could change or delete a new one
+	case other != "": // no later apply could change or delete a new one
 		return refuseOther
 	case now == nil:
 		return create
@@ -89,14 +92,18 @@ type plan struct {
 
 // newPlan compares the files with the keys of a prefix. show gets each key that the plan writes.
 func newPlan(
-	files source, at bulk.Change, cluster uint64, present bulk.KeyStream,
+	files source, at bulk.Change, cluster uint64, present bulk.KeyStream, roleOf roleFunc,
 	prune bool, old *oldLists, show func(a action, wanted, now *client.KeyValue),
 ) (*plan, error) {
 	p := &plan{change: at, prefixSum: sha256.New(), keySum: sha256.New(), valueSum: sha256.New(),
 		keyOfRevision: map[int64]string{}}
 	addTo(p.prefixSum, int64(cluster), []byte(at.Prefix))
 	err := bulk.JoinKeys(files.stream(), present, func(wanted, now *client.KeyValue) error {
-		a := decide(wanted, now, prune || (wanted == nil && old.isCutOff(string(now.Key))))
+		other, err := otherRole(roleOf, now, wanted)
+		if err != nil {
+			return err
+		}
+		a := decide(wanted, now, other, prune || (wanted == nil && old.isCutOff(string(now.Key))))
 		p.counts[a]++
 		old.note(a, wanted, now)
 		if now != nil && a != keepLeased && a != keepOther {
@@ -110,7 +117,7 @@ func newPlan(
 		case refuseOther:
 			return fmt.Errorf("%s gives the key %q, which is no setting: its role is %q. Rename it, "+
 				"or take it out of the files", files.entryOf(string(wanted.Key)).origin(),
-				wanted.Key, otherRole(now, wanted))
+				wanted.Key, other)
 		case keepLeased, keepOther:
 		case keepEqual, keepExtra:
 			p.change.Keep(string(now.Key))

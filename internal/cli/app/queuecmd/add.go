@@ -23,8 +23,9 @@ func addCommand(a *frame.Session) *cobra.Command {
 		Short: "Adds a task",
 		Long: `Adds a task to a queue. Without TASK, all of the standard input is one task.
 
-With --lines, each line of the standard input is a task, unless it is empty. A line has
-up to 1 MB. If the command stops halfway, it says which lines it has added.`,
+With --lines, each line of the standard input is a task, unless it is blank. The task ends
+with a line feed, and has up to 1 MB. If the command stops halfway, it says which lines
+it has added.`,
 		Example: `  cairn queue add queues/mails 'mail to anna'
   cairn queue add queues/mails <mail.json
   cairn queue add queues/mails --lines <addresses.txt`,

@@ -54,7 +54,7 @@ func TestWhatBecomesOfABatchAfterAnError(t *testing.T) {
 			Session: frame.NewSession(&frame.Program{Stderr: &notes}, &cobra.Command{Use: "cairn"})}
 		err := adder.add(t.Context(), allLines(t, strings.NewReader("a\nb\n\nc\nd\n")))
 		require.Equal(t, c.note == "", err == nil, "%v: %v", c.errs, err)
-		require.Equal(t, c.added, strings.Join(kv.tasks, ""), c.errs)
+		require.Equal(t, c.added, strings.ReplaceAll(strings.Join(kv.tasks, ""), "\n", ""), c.errs)
 		require.EqualValues(t, len(c.added), adder.added, c.errs)
 		require.Contains(t, notes.String(), c.note)
 	}

@@ -2,11 +2,15 @@ package queuecmd
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/queue"
@@ -30,7 +34,28 @@ type line struct {
 	err    error
 }
 
-// readLines skips empty lines. It reads in the background, because a read may never return.
+// These inputs are no lines of text. Their tasks would be wrong, and a worker would not notice.
+var (
+	errZeroByte = errors.New("the input has zero bytes. For a list of find -print0, use: " +
+		"xargs -0 -r -n 1 cairn queue add NAME --. Save a text in UTF-16 as UTF-8")
+	errCarriageReturn = errors.New("it has a carriage return without a line feed. " +
+		`If that separates the tasks, pass the input through: tr '\r' '\n'`)
+)
+
+// textReader refuses all that it has read with a zero byte. So no part of a name with a line feed
+// becomes a task.
+type textReader struct{ io.Reader }
+
+func (r textReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if bytes.IndexByte(p[:n], 0) >= 0 {
+		return 0, errZeroByte
+	}
+	return n, err
+}
+
+// readLines ends each task with a line feed, without which the shell's read fails. It skips blank
+// lines. It reads in the background, because a read may never return.
 func readLines(ctx context.Context, input io.Reader) <-chan line {
 	lines := make(chan line, batchTasks)
 	send := func(l line) {
@@ -41,19 +66,26 @@ func readLines(ctx context.Context, input io.Reader) <-chan line {
 	}
 	go func() {
 		defer close(lines)
-		scanner, number := bufio.NewScanner(textfile.NewReader(input)), 1
+		scanner, number := bufio.NewScanner(textReader{textfile.NewReader(input)}), 1
 		scanner.Buffer(make([]byte, batchBytes), maxLineBytes+len("\r\n"))
 		scanner.Split(func(data []byte, atEnd bool) (int, []byte, error) {
 			// After an error, the rest may be a part of a line.
 			n, text, _ := bufio.ScanLines(data, atEnd && scanner.Err() == nil)
-			if len(text) > maxLineBytes {
+			text = bytes.TrimRight(text, "\r") // a second conversion to Windows doubles it
+			switch {
+			case len(text) > maxLineBytes:
 				return 0, nil, bufio.ErrTooLong
+			case bytes.IndexByte(text, '\r') >= 0:
+				return 0, nil, errCarriageReturn
+			case n > 0 && text == nil: // for the scanner, nil is no line
+				return n, []byte{}, nil
 			}
 			return n, text, nil
 		})
 		for ; ctx.Err() == nil && scanner.Scan(); number++ {
-			if task := scanner.Text(); task != "" {
-				send(line{number: number, task: task})
+			// Files that are joined keep their byte order marks.
+			if task := strings.TrimPrefix(scanner.Text(), "\ufeff"); strings.TrimSpace(task) != "" {
+				send(line{number: number, task: task + "\n"})
 			}
 		}
 		switch err := scanner.Err(); {
@@ -112,6 +144,12 @@ func addLines(ctx context.Context, a *frame.Session, q queue.Queue) error {
 		case batch[last].err != nil:
 			batch, unread = batch[:last], batch[last].err
 		}
+		if len(batch) > 0 && adder.added == 0 {
+			if err := adder.declare(ctx); err != nil {
+				adder.noteRest()
+				return err
+			}
+		}
 		if err := adder.add(ctx, batch); err != nil {
 			return err
 		}
@@ -120,6 +158,19 @@ func addLines(ctx context.Context, a *frame.Session, q queue.Queue) error {
 			return unread
 		}
 	}
+}
+
+// declare marks the queue, unless the user may only add.
+func (l *lineAdder) declare(ctx context.Context) error {
+	mark := keylayout.MarkKey(l.q.Name)
+	_, err := frame.Pace(ctx, l.Session, func(ctx context.Context) (*client.TxnResponse, error) {
+		return l.q.Client.Txn(ctx).If(client.Compare(client.Version(mark), "=", 0)).
+			Then(client.OpPut(mark, keylayout.MarkValue)).Commit()
+	})
+	if errors.Is(err, rpctypes.ErrPermissionDenied) {
+		return nil
+	}
+	return err
 }
 
 // add makes one transaction, or several if the member has lower limits. It never repeats one that

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/queue"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
@@ -14,14 +15,22 @@ import (
 
 func listCommand(a *frame.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "list NAME",
-		Short: "Lists the tasks that are not done",
+		Use:   "list [NAME]",
+		Short: "Lists the tasks that are not done, or the queues",
 		Long: `Lists the tasks that are not done, the oldest first, and then those that are set
 aside. The table has the first 1,000 tasks of each state. With -w json, each task has
-a line, which is an object with the whole task.`,
-		RunE: withOneQueue(a, frame.TextOrJSON, func(ctx context.Context, q queue.Queue) error {
-			return list(ctx, a, q)
-		}),
+a line, which is an object with the whole task.
+
+Without NAME, it lists the queues that the user may read.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return a.WithCluster(cmd, frame.TextOrJSON,
+					func(ctx context.Context, c *client.Client) error { return listQueues(ctx, a, c) })
+			}
+			return withOneQueue(a, frame.TextOrJSON, func(ctx context.Context, q queue.Queue) error {
+				return list(ctx, a, q)
+			})(cmd, args)
+		},
 	}
 }
 

@@ -17,25 +17,34 @@ import (
 	"github.com/cairn-kv/cairn/client/queue"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 // Command returns the command.
 func Command(a *frame.Session) *cobra.Command {
 	return frame.Group("queue", "Adds tasks to a queue, and runs a command for each",
 		addCommand(a), workCommand(a), listCommand(a), retryCommand(a), pauseCommand(a),
-		resumeCommand(a))
+		resumeCommand(a), removeCommand(a))
 }
 
 // withQueue connects to the cluster, and runs work on the queue with a name.
 func withQueue(a *frame.Session, cmd *cobra.Command, formats frame.Formats, name string,
 	work func(context.Context, queue.Queue) error) error {
+	name = keylayout.QueueName(name)
 	if name == "" {
 		return frame.BadArgs("the name of the queue is empty")
 	}
 	err := a.WithCluster(cmd, formats, func(ctx context.Context, c *client.Client) error {
 		return work(namingForeignKeys(ctx, a), queue.Queue{Client: c, Name: name})
 	})
-	if errors.Is(err, rpctypes.ErrPermissionDenied) {
+	switch {
+	case errors.Is(err, rpctypes.ErrNoSpace):
+		return fmt.Errorf("%w: a full database takes no task and no claim. To keep the tasks, "+
+			"restart the members with a larger --quota-backend-bytes, and run: %s. To drop them, "+
+			"begin with: %s. For the cause and the further steps, run: %s", err,
+			a.Command("alarm disarm", nil, ""), a.Command("queue remove", []string{name}, ""),
+			a.Command("doctor", nil, ""))
+	case errors.Is(err, rpctypes.ErrPermissionDenied):
 		return fmt.Errorf("%w: the queue has keys below %[2]s/, %[2]s.taken/ and %[2]s.failed/. "+
 			"Root can allow them: %s", err, words.Shown(name), a.GrantCommand(name))
 	}

@@ -57,7 +57,7 @@ func (t *table) add(e queue.Entry) {
 	}
 	t.rows = append(t.rows, strings.Join([]string{words.Shown(e.ID), string(e.State), attempts,
 		t.age(e.Added), cell(cmp.Or(worker, "-")), cell(cmp.Or(failure, "-")),
-		cell(e.Value)}, "\t"))
+		cell(strings.TrimSuffix(e.Value, "\n"))}, "\t"))
 }
 
 func cell(text string) string {

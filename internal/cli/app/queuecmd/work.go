@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/queue"
@@ -111,7 +112,12 @@ func (w *worker) work(ctx context.Context, q queue.Queue) error {
 }
 
 func (w *worker) takeTasks(ctx context.Context, q queue.Queue) error {
-	for task, err := range q.Tasks(tellingOfPauses(ctx, w.Session, q.Name)) {
+	telling := queue.WithQuotaReport(tellingOfPauses(ctx, w.Session, q.Name), func(refusal error) {
+		w.Note("The worker waits for room: %s. Root can raise the quota with \"cairn limit set\". "+
+			"After an upgrade, \"cairn upgrade finish\" gives workers room beyond it.",
+			status.Convert(refusal).Message())
+	})
+	for task, err := range q.Tasks(telling) {
 		if err != nil {
 			return unlessStopped(ctx, err)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/programs/declared"
 	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
@@ -46,9 +46,10 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 		return 0, []error{err}
 	}
 	// A lock, a task or an instance below the prefix would make files come and go.
-	kvs := slices.DeleteFunc(slices.Clone(all), func(kv *client.KeyValue) bool {
-		return keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease) != keylayout.RoleSetting
-	})
+	kvs, err := declared.NewJudge(keys.client, f.prefix).Settings(ctx, all)
+	if err != nil {
+		return 0, []error{err}
+	}
 	if len(kvs) == 0 && f.isNew() {
 		return 0, []error{fmt.Errorf("no setting begins with %q, so %s stays as it is. "+
 			"Check the prefix and the cluster with '%s ls'", f.prefix, words.Shown(f.dir),

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 	"github.com/cairn-kv/cairn/test/clitest"
@@ -238,6 +239,7 @@ func TestInstancesMayComeBackUnderOtherNames(t *testing.T) {
 func TestAFolderGetsOnlySettings(t *testing.T) {
 	m, dir := clitest.Start(t, commands), t.TempDir()
 	m.Put(0, "app/color", "blue", "app/mails/0000000000000000001", "task", "app/web/h:1/drained", "")
+	m.Put(0, keylayout.MarkKey("app/mails"), "")
 	m.OK("put --ttl 1h app/web/h:2 h:2")
 	m.OK("put --ttl 1h app/token secret")
 	m.OK("render app " + dir)
