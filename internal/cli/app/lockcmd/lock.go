@@ -137,6 +137,7 @@ func holdLock(
 	if err := out.Print(frame.GetView(resp, false, false)); err != nil {
 		return err
 	}
+	r.signals.TellReady("")
 	select {
 	case <-ctx.Done():
 		return nil

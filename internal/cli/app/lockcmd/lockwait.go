@@ -83,13 +83,20 @@ func reachable(
 func (r *lockRequest) acquire(
 	ctx, reach context.Context, m *concurrency.Mutex, giveUp time.Time,
 ) error {
-	if !r.limitsWait() {
+	if !r.limitsWait() && !r.signals.HasUnit() {
 		return m.Lock(ctx)
 	}
 	if err := m.TryLock(reach); !errors.Is(err, concurrency.ErrLocked) {
 		return err
 	}
+	// A standby has started. With a free lock, only the command can say that.
+	standby := "Waiting for the lock " + words.Shown(r.name)
+	if !r.limitsWait() {
+		r.signals.TellReady(standby)
+		return m.Lock(ctx)
+	}
 	if time.Now().Before(giveUp) {
+		r.signals.TellReady(standby)
 		waiting, cancel := context.WithDeadline(ctx, giveUp)
 		defer cancel()
 		if err := m.Lock(waiting); err == nil || waiting.Err() == nil || ctx.Err() != nil {

@@ -37,7 +37,9 @@ func runLocked(
 	c := supervise.Command{Args: r.command, Env: environOf(a, h), Stdin: a.Stdin,
 		PassesInput: !asEtcd(a), Stdout: a.Stdout, Stderr: a.Stderr, Signals: r.signals,
 		Stop: ctx.Done(), StopTimeout: r.stopTimeout, Lease: h.session, Lost: h.Context().Done(),
-		Supervisor: r.supervisor}
+		Supervisor: r.supervisor,
+		// A job's own "kill 0" must not make its result "stopped". No scheduler has a /dev/tty.
+		Shielded: begin != nil}
 	started := time.Now()
 	result := c.Run()
 	lost := result.Expired || h.Lost()

@@ -103,6 +103,7 @@ func (w *worker) work(ctx context.Context, q queue.Queue) error {
 	if err := checkAccess(ctx, q); err != nil {
 		return unlessStopped(ctx, err)
 	}
+	w.signals.TellReady("")
 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -165,9 +166,9 @@ func endingOf(r supervise.Result, stopped, lastAttempt bool) ending {
 		return failed
 	case r.Done():
 		return finished
-	case stopped:
+	case stopped && !r.Crashed: // systemd also stops a worker because its task has failed
 		return givenBack
-	case r.Signaled && !r.Outside: // the worker has passed a signal on
+	case r.Signaled && !r.Outside && !r.Crashed: // the worker has passed a signal on
 		return givenBack
 	case lastAttempt:
 		return setAside
