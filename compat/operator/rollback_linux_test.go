@@ -120,7 +120,7 @@ func raiseFormat(c cluster) {
 	first.Kill()
 	first.Program = old
 	before := checksums(t, first.Dir)
-	require.Contains(t, first.Refusal(), "has format 4")
+	require.Contains(t, first.Refusal(), "has format 5")
 	require.Equal(t, before, checksums(t, first.Dir))
 	first.Program = ""
 	c.launch(first, "new")

@@ -142,7 +142,7 @@ func TestUpgradeMemberByMember(t *testing.T) {
 			}
 			out, _ := exec.Command(process.Binary, "doctor", "--endpoints",
 				c.Members[0].URL()+","+c.Members[1].URL()+","+last.URL()).CombinedOutput()
-			require.Contains(t, string(out), "protocol 4")
+			require.Contains(t, string(out), "protocol 5")
 			if m == last {
 				require.NotContains(t, string(out), "different versions")
 			} else {

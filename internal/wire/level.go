@@ -23,9 +23,11 @@ const (
 	// Level4 knows that a leader renews leases in its memory. Lower levels count from the last
 	// renewal in the log.
 	Level4
+	// Level5 gives the workers of queues room beyond a quota.
+	Level5
 
 	// CurrentLevel is the level of this program.
-	CurrentLevel = Level4
+	CurrentLevel = Level5
 )
 
 const (

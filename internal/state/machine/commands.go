@@ -97,6 +97,9 @@ func init() {
 		{carrier: wire.KindRange, name: raiseKey, level: wire.Level4,
 			purpose: "raises the revision after a restore or a recovery",
 			accepts: isRevision, apply: (*Machine).raiseRevision},
+		{carrier: wire.KindRange, name: level5Key, level: wire.Level5, raises: true,
+			purpose: "raises the cluster to protocol level 5",
+			accepts: isFirstKind, history: beginLevel5},
 	}
 }
 

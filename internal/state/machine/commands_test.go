@@ -15,6 +15,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
+// raiseToLevel4 is what the releases up to 0.11.0 have written.
+var raiseToLevel4 = wire.AppendString(wire.AppendString(nil, 1, level4Key), 2, "upgraded")
+
 // samples returns one command of each name.
 func samples(t *testing.T) map[string]*wire.Command {
 	rule := limits.Rule{Target: limits.Target{Kind: limits.Prefix, Name: []byte("q")}, MaxKeys: 1}
@@ -30,7 +33,8 @@ func samples(t *testing.T) map[string]*wire.Command {
 		"cairn/history":       rangeEntry(BeginHistory(history.Forced)),
 		"cairn/history/etcd":  rangeEntry(ShareHistory(founded)),
 		"cairn/history/cairn": rangeEntry(ResumeHistory()),
-		"cairn/level/4":       rangeEntry(RaiseLevel(history.Upgraded)),
+		"cairn/level/4":       rangeEntry(raiseToLevel4),
+		"cairn/level/5":       rangeEntry(RaiseLevel(history.Upgraded)),
 		"cairn/charter":       rangeEntry(NoteCharter("0123456789abcdef")),
 		"cairn/revision":      rangeEntry(RaiseRevision(6_000_000_000_000)),
 	}
@@ -52,6 +56,7 @@ var recorded = map[string]string{
 		"\xa2\x06\x00",
 	"cairn/history/cairn": "\x1a\x15\n\x13cairn/history/cairn\xa2\x06\x00",
 	"cairn/level/4":       "\x1a\x19\n\rcairn/level/4\x12\bupgraded\xa2\x06\x00",
+	"cairn/level/5":       "\x1a\x19\n\rcairn/level/5\x12\bupgraded\xa2\x06\x00",
 	"cairn/charter":       "\x1a!\n\rcairn/charter\x12\x100123456789abcdef\xa2\x06\x00",
 	"cairn/revision":      "\x1a\x1f\n\x0ecairn/revision\x12\r6000000000000\xa2\x06\x00",
 }

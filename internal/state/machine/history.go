@@ -19,6 +19,7 @@ const (
 	shareHistoryKey  = ownKeys + "history/etcd"
 	resumeHistoryKey = ownKeys + "history/cairn"
 	level4Key        = ownKeys + "level/4"
+	level5Key        = ownKeys + "level/5"
 
 	historyRecord = "cairnHistory"
 	// sourceRecord takes its place in a backup. An etcd or an older cairn that restores the backup
@@ -38,7 +39,7 @@ func BeginHistory(kind history.Kind) []byte {
 // RaiseLevel returns the body of a KindRange command that raises the cluster to the level of this
 // program. It also begins a history of the kind, if there is none.
 func RaiseLevel(kind history.Kind) []byte {
-	return wire.AppendString(wire.AppendString(nil, 1, level4Key), 2, string(kind))
+	return wire.AppendString(wire.AppendString(nil, 1, level5Key), 2, string(kind))
 }
 
 // ShareHistory returns the body of a KindRange command that notes an etcd in a named history. It
@@ -53,11 +54,13 @@ func ResumeHistory() []byte { return wire.AppendString(nil, 1, resumeHistoryKey)
 
 // Level returns the highest protocol level whose formats the cluster may store and send. Ask it
 // before you write anything that the previous release cannot read. CheckLevel does so for commands.
-func (v *View) Level() wire.Level {
-	if v.History == nil {
+func (v *View) Level() wire.Level { return levelOf(v.History) }
+
+func levelOf(h *history.History) wire.Level {
+	if h == nil {
 		return wire.Level2
 	}
-	return v.History.Level
+	return h.Level
 }
 
 // Position returns what this member holds.
@@ -119,6 +122,10 @@ func beginHistory(h *history.History, kind []byte, at history.Mark, rev int64) *
 
 func beginLevel4(h *history.History, kind []byte, at history.Mark, rev int64) *history.History {
 	return beginHistory(h, kind, at, rev).WithLevel(wire.Level4)
+}
+
+func beginLevel5(h *history.History, kind []byte, at history.Mark, rev int64) *history.History {
+	return beginHistory(h, kind, at, rev).WithLevel(wire.Level5)
 }
 
 func shareHistory(h *history.History, record []byte, _ history.Mark, _ int64) *history.History {

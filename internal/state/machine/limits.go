@@ -61,7 +61,7 @@ func (v *View) CheckTxnQuota(t *wire.TxnRequest) error {
 	if err != nil {
 		return nil // the quota is checked again when the txn is applied
 	}
-	return checkTxnQuota(v.KV, v.Limits, t, &p)
+	return checkTxnQuota(v.KV, v.Limits, v.Level(), t, &p)
 }
 
 func checkPutQuota(kv mvcc.View, set *limits.Set, p *wire.PutRequest) error {
@@ -75,11 +75,13 @@ func checkPutQuota(kv mvcc.View, set *limits.Set, p *wire.PutRequest) error {
 
 // checkTxnQuota adds up the changes of all operations on path p, and compares the sum with the
 // quotas.
-func checkTxnQuota(kv mvcc.View, set *limits.Set, t *wire.TxnRequest, p *path) error {
+func checkTxnQuota(
+	kv mvcc.View, set *limits.Set, level wire.Level, t *wire.TxnRequest, p *path,
+) error {
 	if !set.Quotas() {
 		return nil
 	}
-	g := growth{kv: kv, set: set}
+	g := growth{kv: kv, set: set, workerRoom: level >= wire.Level5}
 	var puts []*wire.PutRequest
 	collectWrites(t, p, &puts, &g.deleted)
 	if len(puts) == 0 {
@@ -137,12 +139,17 @@ type growth struct {
 	deleted []wire.Range         // ascending, without overlaps
 	of      []grown              // one element for each rule that a put belongs to
 	place   map[*limits.Rule]int // position of a rule in of
+
+	workerRoom bool // the records of workers may use limits.WorkerKeys and limits.WorkerBytes
 }
 
 type grown struct {
 	rule  *limits.Rule
 	keys  int64
 	bytes int64
+	// These are the parts of keys and bytes that the records of workers add.
+	workerKeys  int64
+	workerBytes int64
 }
 
 func (g *growth) put(p *wire.PutRequest) {
@@ -168,6 +175,10 @@ func (g *growth) put(p *wire.PutRequest) {
 		}
 		g.of[i].keys += keys
 		g.of[i].bytes += bytes
+		if g.workerRoom && limits.IsWorkerRecord(key) {
+			g.of[i].workerKeys += keys
+			g.of[i].workerBytes += max(bytes, 0)
+		}
 	})
 }
 
@@ -207,15 +218,29 @@ func (g *growth) refuse() error {
 	for _, x := range g.of {
 		keys := x.rule.Range()
 		if x.rule.MaxKeys > 0 && x.keys > 0 {
-			if n := int64(g.kv.Count(keys)) + x.keys; n > x.rule.MaxKeys {
+			n := int64(g.kv.Count(keys)) + x.keys
+			if exceeds(n-x.rule.MaxKeys, x.keys, x.workerKeys, limits.WorkerKeys) {
 				return &limits.Exceeded{Rule: x.rule, What: limits.Keys, Would: n}
 			}
 		}
 		if x.rule.MaxBytes > 0 && x.bytes > 0 {
-			if n := g.kv.Bytes(keys) + x.bytes; n > x.rule.MaxBytes {
+			n := g.kv.Bytes(keys) + x.bytes
+			if exceeds(n-x.rule.MaxBytes, x.bytes, x.workerBytes, limits.WorkerBytes) {
 				return &limits.Exceeded{Rule: x.rule, What: limits.Bytes, Would: n}
 			}
 		}
 	}
 	return nil
+}
+
+// exceeds judges a request that adds something. over is by how much the result is above the quota,
+// and byWorkers is the part of added that may use the room.
+func exceeds(over, added, byWorkers, room int64) bool {
+	switch {
+	case over > room:
+		return true
+	case added <= byWorkers: // nothing else grows
+		return false
+	}
+	return over > byWorkers
 }

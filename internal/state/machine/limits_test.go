@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -148,6 +149,28 @@ func TestQuotas(t *testing.T) {
 		wire.V2Post: "{}"} {
 		require.Error(t, l.limit(method, text))
 	}
+}
+
+func TestTheRecordsOfWorkersHaveRoomFromLevel5On(t *testing.T) {
+	const id = "1800000000000000000"
+	l := newLimited(t)
+	txn := func(ops ...*pb.RequestOp) error {
+		return l.v3(wire.KindTxn, &pb.TxnRequest{Success: ops})
+	}
+	require.NoError(t, l.quota("q", 1, 100))
+	require.NoError(t, l.put("q/"+id, "task"))
+	claim := opPut("q.taken/"+id, strings.Repeat("x", 100))
+	require.NoError(t, l.do(wire.KindRange, raiseToLevel4))
+	require.ErrorContains(t, txn(claim), "quota", "0.11.0 refuses it, too")
+
+	require.NoError(t, l.do(wire.KindRange, RaiseLevel(history.Upgraded)))
+	l.reopen()
+	require.ErrorContains(t, txn(claim, opPut("q/other", "")), "quota")
+	require.ErrorContains(t, txn(opPut("q.taken/12", "")), "quota")
+	require.ErrorContains(t, txn(opPut("q.taken/"+id, strings.Repeat("x", limits.WorkerBytes+100))),
+		"quota")
+	require.NoError(t, txn(claim, opPut("q.taken/attempts/"+id, "1")))
+	require.ErrorContains(t, l.put("q/1800000000000000001", ""), "quota")
 }
 
 func TestOnlyAdministratorsSetLimits(t *testing.T) {

@@ -120,7 +120,7 @@ func (m *Machine) txn(t *wire.TxnRequest) (res *TxnResult, refused, err error) {
 	if err := checkPath(before, t, &p, m); err != nil {
 		return nil, err, nil
 	}
-	if err := checkTxnQuota(before, m.limits.View(), t, &p); err != nil {
+	if err := checkTxnQuota(before, m.limits.View(), levelOf(m.history), t, &p); err != nil {
 		return nil, err, nil
 	}
 	res, err = m.execute(t, &p)

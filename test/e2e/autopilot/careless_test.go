@@ -134,7 +134,7 @@ func TestThePreviousReleaseReadsTheReport(t *testing.T) {
 	m := f.Members[0]
 	f.await(`"size":3`, func() string { return get(m, "/cairn/report") })
 	for _, command := range []string{"status", "doctor"} {
-		f.await("protocol 4", func() string {
+		f.await("protocol 5", func() string {
 			out, _ := f.runProgram(old, m, command) // a busy machine has findings
 			return out
 		})
