@@ -225,7 +225,7 @@ func TestBeyondTheMemoryOnlyTheLargestSubjectIsUnknown(t *testing.T) {
 	adds := map[overview.Subject]func(m *member, name string){
 		overview.Services: func(m *member, name string) { m.putInstance(name, "a:1") },
 		overview.Jobs:     func(m *member, name string) { m.putJob(name, "exit status 3") },
-		overview.Queues:   func(m *member, name string) { m.put(taskKey(name+"/", 0), "task", 0) },
+		overview.Queues:   func(m *member, name string) { m.put(keylayout.MarkKey(name), "", 0) },
 	}
 	for large, add := range adds {
 		m := newMember(t, 10_000)
