@@ -47,6 +47,9 @@ type Update struct {
 	Op       Operation
 	Key      string
 	Endpoint Endpoint
+	// Lost is set for a Delete that comes from a restored or an emptied cluster. The instance may
+	// still run, and register again.
+	Lost bool
 }
 
 // UpdateWithOpts is a change with options, such as client.WithLease.
@@ -220,7 +223,7 @@ func (m *manager) apply(all Key2EndpointMap, update follow.Update) (changes []*U
 		old, known := all[key]
 		if c.Kind != follow.Put {
 			if known || !update.Listed {
-				changes = append(changes, &Update{Op: Delete, Key: key})
+				changes = append(changes, &Update{Op: Delete, Key: key, Lost: update.Forked})
 			}
 			delete(all, key)
 			continue

@@ -4,6 +4,9 @@
 // Calls wait for the first instance of a service, so a caller may start before its servers. After
 // the last instance has left, calls fail with the code Unavailable, unless they have
 // grpc.WaitForReady. In both cases, a warning in the log of the client names the service.
+//
+// If a restored or an emptied cluster has lost instances, they get calls for 30 s more, so that they
+// can register again. They also stay while the service has no other instance.
 package resolver
 
 import (
@@ -25,8 +28,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
-// refusalPause is the pause after the list of endpoints could not be read.
-const refusalPause = time.Second
+const (
+	// refusalPause is the pause after the list of endpoints could not be read.
+	refusalPause = time.Second
+	// lostStay is the time that an instance has to find out that the cluster has lost it.
+	lostStay = 30 * time.Second
+)
 
 type builder struct{ c *client.Client }
 
@@ -100,17 +107,50 @@ func (r *following) follow() error {
 	if len(changes) == 0 { // the channel has the first list at once, unless that is empty
 		r.publish(all)
 	}
-	for updates := range changes {
-		for _, u := range updates {
-			if u.Op == endpoints.Delete {
-				delete(all, u.Key)
-			} else {
-				all[u.Key] = u.Endpoint
+	lost := endpoints.Key2EndpointMap{}
+	var stayEnds <-chan time.Time // nil when it has ended
+	for {
+		select {
+		case updates, ok := <-changes:
+			if !ok {
+				return errors.New("the watch for the endpoints has ended")
 			}
+			if apply(updates, all, lost) {
+				stayEnds = time.After(lostStay)
+			}
+		case <-stayEnds:
+			stayEnds = nil
 		}
-		r.publish(all)
+		if stayEnds == nil && len(all) > 0 {
+			clear(lost)
+		}
+		r.publish(withLost(all, lost))
 	}
-	return errors.New("the watch for the endpoints has ended")
+}
+
+// apply reports whether the updates have added to the lost instances.
+func apply(updates []*endpoints.Update, all, lost endpoints.Key2EndpointMap) (added bool) {
+	written := map[string]bool{} // addresses
+	for _, u := range updates {
+		delete(lost, u.Key)
+		if u.Op != endpoints.Delete {
+			all[u.Key], written[u.Endpoint.Addr] = u.Endpoint, true
+			continue
+		}
+		if u.Lost {
+			lost[u.Key], added = all[u.Key], true
+		}
+		delete(all, u.Key)
+	}
+	// An instance may come back under another key.
+	maps.DeleteFunc(lost, func(_ string, ep endpoints.Endpoint) bool { return written[ep.Addr] })
+	return added
+}
+
+func withLost(all, lost endpoints.Key2EndpointMap) endpoints.Key2EndpointMap {
+	both := maps.Clone(all)
+	maps.Copy(both, lost)
+	return both
 }
 
 // publish gives gRPC the instances, or the reason why there are none.

@@ -32,12 +32,15 @@ type shopCaller struct {
 	conn *grpc.ClientConn
 	addr string
 	logs *observer.ObservedLogs
+
+	store *fakekv.Server
 }
 
 func newShopCaller(t *testing.T, policy string) *shopCaller {
 	inMemory := grpc.WithContextDialer(memnet.Dial)
 	core, logs := observer.New(zap.WarnLevel)
-	c, err := client.New(client.Config{Endpoints: []string{fakekv.StartOn(t, memnet.Listen).Addr},
+	store := fakekv.StartOn(t, memnet.Listen)
+	c, err := client.New(client.Config{Endpoints: []string{store.Addr},
 		Logger: zap.New(core), DialOptions: []grpc.DialOption{inMemory}})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
@@ -56,7 +59,7 @@ func newShopCaller(t *testing.T, policy string) *shopCaller {
 		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"`+policy+`": {}}]}`))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	return &shopCaller{t, c, conn, l.Addr().String(), logs}
+	return &shopCaller{t, c, conn, l.Addr().String(), logs, store}
 }
 
 func (s *shopCaller) call(opts ...grpc.CallOption) error {
@@ -118,5 +121,33 @@ func TestAServiceWithAnInstanceGetsNoWarning(t *testing.T) {
 		time.Sleep(time.Second)
 		require.NoError(t, s.call())
 		require.Zero(t, s.logs.Len())
+	})
+}
+
+func TestALostInstanceGetsCallsUntilAnotherHasReplacedIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShopCaller(t, "round_robin")
+		s.store.Set(`shop/a={"Addr":"` + s.addr + `"}`)
+		require.NoError(t, s.call())
+		empty := func(keys ...string) {
+			s.store.Stop()
+			s.store.Empty(false)
+			s.store.Set(keys...)
+			s.store.Restart(t)
+		}
+		empty("x=1", "x=2") // it has passed the revision of the resolver
+		time.Sleep(5 * time.Minute)
+		require.NoError(t, s.call())
+		s.store.Set(`shop/b={"Addr":"127.0.0.1:1"}`)
+		time.Sleep(time.Second)
+		require.Equal(t, codes.Unavailable, status.Code(s.call()))
+
+		s.store.Set(`shop/a={"Addr":"` + s.addr + `"}`)
+		time.Sleep(time.Second)
+		empty(`shop/b={"Addr":"127.0.0.1:1"}`)
+		time.Sleep(20 * time.Second)
+		require.NoError(t, s.call())
+		time.Sleep(time.Minute)
+		require.Equal(t, codes.Unavailable, status.Code(s.call()))
 	})
 }

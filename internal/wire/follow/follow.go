@@ -85,6 +85,9 @@ type Update struct {
 	// Listed says that the changes come from a list. Otherwise they are in the order of their
 	// revisions.
 	Listed bool
+	// Forked says that the list comes from a cluster that does not continue the last copy. So a key
+	// that has vanished may be lost.
+	Forked bool
 }
 
 // state says what a Follower has to do next. A higher one includes the work of the lower ones.

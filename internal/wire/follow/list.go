@@ -43,9 +43,11 @@ func (f *Follower) list(ctx context.Context, emit func(Update) error, inPages bo
 	for i, old := range f.parts {
 		changes = append(changes, vanished(old, fresh[i], at.Revision)...)
 	}
+	forked := f.state == restored && at.Contains(f.at) != Yes
 	f.parts, f.at, f.forks, f.state = fresh, at.Position, at.Forks, watching
 	f.wake() // the next step starts the watches
-	return emit(Update{Changes: append(changes, puts...), Revision: at.Revision, Listed: true})
+	return emit(Update{Changes: append(changes, puts...), Revision: at.Revision, Listed: true,
+		Forked: forked})
 }
 
 func vanished(old, fresh *part, revision int64) (changes []Change) {
