@@ -41,7 +41,9 @@ func Start(t *testing.T, extend func(*frame.Session), options ...func(*cairn.Con
 }
 
 // StartAnother starts a second cluster with the same commands.
-func (m *Member) StartAnother() *Member { return start(m.T, m.extend) }
+func (m *Member) StartAnother(options ...func(*cairn.Config)) *Member {
+	return start(m.T, m.extend, options...)
+}
 
 func start(t *testing.T, extend func(*frame.Session), options ...func(*cairn.Config)) *Member {
 	cfg := cairn.DefaultConfig()

@@ -22,18 +22,19 @@ func (o Origin) Check(groups []Group, now follow.Present, past History) (Origin,
 	d := o.differ(groups)
 	answer := now.Contains(o.At)
 	_, forked := now.ForkOf(o.At.History)
+	// A loss at another cluster, as with wrong endpoints, says nothing about this one.
+	noticed, lasts := o.Noticed, o.Noticed.Revision != 0 && !o.Noticed.IsGone(now.Position)
+	if !lasts {
+		noticed = now.Position
+	}
 	// An older copy of a member's files has the same history. Only its keys and its revision tell.
-	if !forked && (d.wentBack || o.Noticed.Revision != 0) {
+	if !forked && (d.wentBack || lasts) {
 		answer = follow.No
 	}
 	if answer == follow.Yes {
 		return OriginOf(groups, now.Position), nil, nil
 	}
 
-	noticed := o.Noticed
-	if noticed.Revision == 0 || noticed.IsGone(now.Position) {
-		noticed = now.Position
-	}
 	since := o.lastRestored(now, noticed)
 	lost := d.notWrittenAfter(since)
 	missing := d.missing
@@ -117,10 +118,10 @@ func (o Origin) differ(groups []Group) (d difference) {
 				d.missing = append(d.missing, missingKey{key, g.folderOf(key.Name)})
 			}
 		}
-		for _, kv := range g.Used {
+		for _, kv := range g.lasting() {
 			name := string(kv.Key)
 			_, had := slices.BinarySearchFunc(before, Key{Name: name}, ByName)
-			if !had && o.wasWholeAt(name) && !comesAndGoes(kv) && !g.isInstance(kv) {
+			if !had && o.wasWholeAt(name) && !g.isInstance(kv) {
 				d.changed = append(d.changed,
 					changedKey{Lost{name, Returned, g.folderOf(name)}, kv.ModRevision})
 			}

@@ -77,12 +77,10 @@ func OriginOf(groups []Group, at follow.Position) Origin {
 // KeysOf returns Origin.Keys.
 func KeysOf(groups []Group) (keys []Key) {
 	for _, g := range groups {
-		for _, kv := range g.Used {
-			if !comesAndGoes(kv) {
-				keys = append(keys, Key{Name: string(kv.Key), Created: kv.CreateRevision,
-					Modified: kv.ModRevision, Sum: SumOf(kv.Value), Instance: g.isInstance(kv),
-					Leased: kv.Lease != 0})
-			}
+		for _, kv := range g.lasting() {
+			keys = append(keys, Key{Name: string(kv.Key), Created: kv.CreateRevision,
+				Modified: kv.ModRevision, Sum: SumOf(kv.Value), Instance: g.isInstance(kv),
+				Leased: kv.Lease != 0})
 		}
 	}
 	slices.SortStableFunc(keys, ByName)
@@ -96,23 +94,26 @@ func (o Origin) Forget(deleted func(name string) bool) Origin {
 	return o
 }
 
-func roleOf(kv *mvccpb.KeyValue) keylayout.Role {
-	return keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease)
-}
-
 func (g Group) isInstance(kv *mvccpb.KeyValue) bool {
-	return kv.Lease != 0 && (g.Service || roleOf(kv) == keylayout.RoleInstance)
+	return kv.Lease != 0 && (g.Service ||
+		keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease) == keylayout.RoleInstance)
 }
 
-// comesAndGoes reports whether nobody would write a key again after its loss. A template reads such
-// keys if they share a prefix with its settings, and must not wait for them.
-func comesAndGoes(kv *mvccpb.KeyValue) bool {
-	switch roleOf(kv) {
-	case keylayout.RoleLock, keylayout.RoleTask, keylayout.RoleClaim, keylayout.RoleRecord,
-		keylayout.RoleJob:
-		return true
+// lasting returns the used keys without those that nobody would write again after their loss. A
+// template reads such keys if they share a prefix with its settings, and must not wait for them.
+func (g Group) lasting() []*mvccpb.KeyValue {
+	queues := keylayout.Queues{}
+	for _, kv := range g.All {
+		queues.Note(string(kv.Key), kv.Lease)
 	}
-	return IsConfirmation(kv)
+	return slices.DeleteFunc(slices.Clone(g.Used), func(kv *mvccpb.KeyValue) bool {
+		switch queues.RoleOf(string(kv.Key), string(kv.Value), kv.Lease) {
+		case keylayout.RoleLock, keylayout.RoleTask, keylayout.RoleClaim, keylayout.RoleRecord,
+			keylayout.RoleJob:
+			return true
+		}
+		return IsConfirmation(kv)
+	})
 }
 
 // IsConfirmation reports whether a person confirms with a key that the keys below it are right. It

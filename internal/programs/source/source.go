@@ -46,6 +46,8 @@ type Source struct {
 type Reading struct {
 	Settings *rollout.Settings
 	At       follow.Position
+	Present  follow.Present
+	All      [][]*mvccpb.KeyValue // the settings of each prefix, and its confirmations
 }
 
 // Settings examines the keys of each prefix.
@@ -75,7 +77,7 @@ func (s Source) Follow(ctx context.Context, c *client.Client) iter.Seq2[Reading,
 	return func(yield func(Reading, error) bool) {
 		queues := declared.NewJudge(c, s.Prefixes...)
 		cfg := follow.Config{MaxKeys: maxKeys, MaxBytes: maxBytes,
-			Skip: func(kv *mvccpb.KeyValue) bool { return queues.IsTask(ctx, kv) || hasRole(kv) }}
+			Skip: func(kv *mvccpb.KeyValue) bool { return queues.IsTask(ctx, kv) || isSkipped(kv) }}
 		for _, prefix := range s.Prefixes {
 			if r := follow.Prefix(prefix); !slices.Contains(cfg.Ranges, r) {
 				cfg.Ranges = append(cfg.Ranges, r)
@@ -88,7 +90,7 @@ func (s Source) Follow(ctx context.Context, c *client.Client) iter.Seq2[Reading,
 				s.Guard.See(update)
 			}
 			queues.Follow(update)
-			next := Reading{At: f.Position()}
+			next := Reading{At: f.Position(), Present: f.Present()}
 			tooLarge, isTooLarge := errors.AsType[*follow.TooLargeError](err)
 			switch {
 			case isTooLarge && last != nil && last.Stamp.Layers[0].ID == unread:
@@ -98,9 +100,8 @@ func (s Source) Follow(ctx context.Context, c *client.Client) iter.Seq2[Reading,
 			case err == nil && last != nil && !update.Listed && !changesAny(update, last, queues.Known):
 				continue
 			case err == nil:
-				var keys [][]*mvccpb.KeyValue
-				if keys, err = s.keysIn(ctx, f, queues); err == nil {
-					next.Settings = s.Settings(revisionOf(update), keys)
+				if next.All, err = s.keysIn(ctx, f, queues); err == nil {
+					next.Settings = s.Settings(revisionOf(update), withoutConfirmations(next.All))
 				}
 			}
 			last = next.Settings
@@ -169,6 +170,15 @@ func (s Source) keysIn(
 	}
 	return keys, nil
 }
+
+func withoutConfirmations(all [][]*mvccpb.KeyValue) (settings [][]*mvccpb.KeyValue) {
+	for _, keys := range all {
+		settings = append(settings, slices.DeleteFunc(slices.Clone(keys), loss.IsConfirmation))
+	}
+	return settings
+}
+
+func isSkipped(kv *mvccpb.KeyValue) bool { return hasRole(kv) && !loss.IsConfirmation(kv) }
 
 // hasRole keeps locks, instances and confirmations out: they may lie below a prefix. Only a
 // declared.Judge knows the tasks.

@@ -23,10 +23,10 @@ func (f *fleet) awaitCopy(m *machine) {
 
 // runPrinted runs the command at the end of a refusal, as a person would.
 func (f *fleet) runPrinted(refusal string) {
-	_, line, found := strings.Cut(refusal, "that they are gone: cairn ")
+	_, line, found := strings.Cut(refusal, ": cairn put ")
 	require.True(f.t, found, refusal)
 	line, _, _ = strings.Cut(line, "\n")
-	cmd := exec.Command("sh", "-c", `"$0" `+line, process.Binary)
+	cmd := exec.Command("sh", "-c", `"$0" put `+line, process.Binary)
 	cmd.Env = append(os.Environ(), "ETCDCTL_ENDPOINTS="+f.member.Client)
 	out, err := cmd.CombinedOutput()
 	require.NoError(f.t, err, "%s", out)
@@ -131,7 +131,6 @@ func TestRunWithoutWatchKeepsTheFilesThatAClusterHasLost(t *testing.T) {
 			compact()
 		}
 	}
-	_, line, _ := strings.Cut(refusal, "that they are gone:\n")
-	require.NoError(t, exec.Command("sh", "-c", line).Run())
+	f.runPrinted(refusal)
 	shows("A")
 }

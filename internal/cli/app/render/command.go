@@ -36,7 +36,7 @@ With --confdir, it runs the files of confd 0.16: conf.d/*.toml and templates/.
 The function "service NAME" gives a template the live instances of a service.
 
 All files come from one revision, and each one is replaced in one step.
-If a template or its check fails, or keys vanish without a deletion, the last good file stays.`,
+If a template or its check fails, or a restore has lost keys or values, the last good file stays.`,
 		Example: `  cairn render app/ /etc/app
   cairn render --confdir /etc/confd --watch`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
@@ -50,6 +48,7 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 	if err != nil {
 		return 0, []error{err}
 	}
+	group := loss.Group{Range: follow.Prefix(f.prefix), All: all, Used: kvs}
 	if len(kvs) == 0 && f.isNew() {
 		return 0, []error{fmt.Errorf("no setting begins with %q, so %s stays as it is. "+
 			"Check the prefix and the cluster with '%s ls'", f.prefix, words.Shown(f.dir),
@@ -71,11 +70,12 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 	if err := f.claim(root); err != nil {
 		return 0, []error{err}
 	}
-	group := loss.Group{Range: follow.Prefix(f.prefix), All: all, Used: kvs}
-	if err := f.refuseLoss(ctx, keys, root, group); err != nil {
+	f.origin.forget(keys.deleted)
+	err = f.origin.checkFolder(root, f.record, group, keys.follower.Present(), keys.past(ctx))
+	f.origin.saveKeys(f.app, f.record.tag)
+	if err != nil {
 		return 0, []error{fmt.Errorf("%s stays as it is: %w", words.Shown(f.dir), err)}
 	}
-	f.origin.accept([]loss.Group{group}, keys.follower.Position())
 	files, refused := filesOf(f.prefix, kvs, f.lock.ignoresCase(root))
 	var problems []error
 	for _, r := range refused {
@@ -101,7 +101,6 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 		delete(current, path)
 	}
 	f.current = current
-	f.origin.saveKeys(f.app, f.record.tag)
 	return len(files), append(problems, w.finish()...)
 }
 
@@ -124,39 +123,14 @@ func (f *folder) claim(root *os.Root) (err error) {
 	if f.record, err = loadRecord(root, f.prefix); err != nil {
 		return err
 	}
-	if f.origin, err = loadOrigin(root, f.dir, ".", f.record.tag); err != nil || f.origin.exists {
-		return err
-	}
-	// An earlier release has left only the record.
-	for _, path := range slices.Sorted(maps.Keys(f.record.sums)) {
-		if f.record.sums[path] != folderMark {
-			f.origin.keys = append(f.origin.keys, loss.Key{Name: f.prefix + path})
-		}
-	}
-	return nil
+	f.origin, err = loadOrigin(root, f.dir, ".", f.record.tag)
+	return err
 }
 
 // isNew reports whether no run has written the prefix into the folder.
 func (f *folder) isNew() bool {
 	_, err := os.Lstat(filepath.Join(f.dir, lockName(f.prefix)))
 	return f.origin == nil && err != nil
-}
-
-// refuseLoss fails if keys have vanished whose files are still there.
-func (f *folder) refuseLoss(ctx context.Context, keys *keyCopy, root *os.Root, g loss.Group) error {
-	f.origin.forget(keys.deleted)
-	names, err := f.origin.vanished(ctx, keys, []loss.Group{g})
-	if err != nil {
-		return err
-	}
-	return f.origin.refuseLoss(withFiles(root, f.prefix, names))
-}
-
-// withFiles drops the keys that have no file.
-func withFiles(root *os.Root, prefix string, keys []string) []string {
-	return slices.DeleteFunc(keys, func(key string) bool {
-		return !existsIn(root, key[len(prefix):])
-	})
 }
 
 func (f *folder) close() {

@@ -120,7 +120,7 @@ func TestTheRecordOfVersion1(t *testing.T) {
 	save(t, dir, files{"a/old": "1", name: "cairn render 1\nfolder \"a\"\n" + one + " \"a/old\"\n"})
 	_, stderr := m.Run(1, "", "render app "+dir)
 	require.Contains(t, stderr, `the cluster lacks "app/a/old"`)
-	confirm(t, stderr)
+	confirm(m, stderr)
 	m.OK("render app " + dir)
 	require.Equal(t, files{"new": "1"}, filesIn(t, dir))
 	require.NoDirExists(t, filepath.Join(dir, "a"))

@@ -41,6 +41,7 @@ func (in *inputs) Tree(ctx context.Context, key string) ([]*client.KeyValue, boo
 	if a.err != nil {
 		return nil, a.rootDenied, a.err
 	}
+	a.kvs = slices.DeleteFunc(slices.Clone(a.kvs), loss.IsConfirmation)
 	kvs, err := in.identity.Decrypt(a.kvs)
 	in.hasSecret = in.hasSecret || (err == nil && !slices.Equal(kvs, a.kvs))
 	return kvs, a.rootDenied, err
@@ -107,6 +108,7 @@ func (in *inputs) changed(ctx context.Context) bool {
 		if now.err != nil || old.err != nil || !slices.EqualFunc(now.kvs, old.kvs, same) {
 			return true
 		}
+		in.reads[q] = now // it has the present revisions
 	}
 	return false
 }
@@ -114,8 +116,11 @@ func (in *inputs) changed(ctx context.Context) bool {
 // groups returns what the template has read. Of a service, it has used only the instances.
 func (in *inputs) groups() (groups []loss.Group) {
 	for q, a := range in.reads {
+		if a.err != nil { // the user may not read these keys
+			continue
+		}
 		root, below := q.ranges()
-		g := loss.Group{Range: below, All: below.Of(a.kvs), Used: below.Of(a.kvs)}
+		g := loss.Group{Range: below, All: below.Of(a.kvs), Used: below.Of(a.kvs), Service: !q.withRoot}
 		if !q.withRoot {
 			g.Used = slices.DeleteFunc(slices.Clone(g.All), func(kv *client.KeyValue) bool {
 				return !confd.IsInstance(kv, q.key)
@@ -127,6 +132,8 @@ func (in *inputs) groups() (groups []loss.Group) {
 			groups = append(groups, loss.Group{Range: root, All: kvs, Used: kvs})
 		}
 	}
+	// Each run has to give the same origin, and the same message.
+	slices.SortFunc(groups, func(a, b loss.Group) int { return strings.Compare(a.From, b.From) })
 	return groups
 }
 

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
@@ -57,6 +58,9 @@ func (k *keyCopy) read(ctx context.Context, want follow.Range) ([]*client.KeyVal
 	k.parts[whole].used = true
 	return want.Of(k.follower.Keys(whole)), k.parts[whole].denied
 }
+
+// past reads earlier revisions.
+func (k *keyCopy) past(ctx context.Context) loss.History { return loss.HistoryOf(ctx, k.client) }
 
 // widestRange returns the range that answers for another one. Narrower ones fall out of use.
 func (k *keyCopy) widestRange(want follow.Range) follow.Range {

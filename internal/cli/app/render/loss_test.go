@@ -3,27 +3,44 @@
 package render
 
 import (
-	"fmt"
-	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/cli/etcd/etcdutl"
 	"github.com/cairn-kv/cairn/internal/programs/keylayout"
-	"github.com/cairn-kv/cairn/internal/programs/loss"
-	"github.com/cairn-kv/cairn/internal/wire/follow"
 	"github.com/cairn-kv/cairn/test/clitest"
 )
 
 // confirm runs the last command that an error has printed.
-func confirm(t *testing.T, stderr string) {
-	_, line, found := strings.CutLast(stderr, "confirm that they are gone:\n")
-	require.True(t, found, stderr)
+func confirm(m *clitest.Member, stderr string) {
+	_, line, found := strings.CutLast(stderr, "right as they are: cairn ")
+	require.True(m.T, found, stderr)
 	line, _, _ = strings.Cut(line, "\n")
-	require.NoError(t, exec.Command("sh", "-c", line).Run())
+	m.OK(line)
 }
+
+func backUp(m *clitest.Member) string {
+	file := filepath.Join(m.T.TempDir(), "backup.db")
+	m.OK("snapshot save " + file)
+	return file
+}
+
+// restore returns a new cluster with the data of a backup.
+func restore(m *clitest.Member, backup string, flags ...string) *clitest.Member {
+	var out strings.Builder
+	dir := filepath.Join(m.T.TempDir(), "data")
+	args := slices.Concat([]string{"snapshot", "restore", backup, "--data-dir", dir}, flags)
+	require.Zero(m.T, etcdutl.Program{Args: args, Stdout: &out, Stderr: &out}.Run(), &out)
+	return m.StartAnother(func(cfg *cairn.Config) { cfg.DataDir = dir })
+}
+
+var bump = []string{"--bump-revision", "1000", "--mark-compacted"}
 
 // bothTargets runs a test for a folder and for a template. Both show the keys below /app.
 func bothTargets(t *testing.T, test func(t *testing.T, args string, shown func() string)) {
@@ -57,10 +74,10 @@ func TestARunAtAnEmptiedClusterChangesNoFile(t *testing.T) {
 		require.Equal(t, "ab", shown())
 
 		good.OK("render " + args)
-		confirm(t, stderr)
+		confirm(emptied, stderr)
 		emptied.OK("render " + args)
 		require.Equal(t, "AC", shown())
-		good.Run(1, "", "render "+args) // a confirmation counts once
+		good.Run(1, "", "render "+args)
 		good.Put(0, "/app/c", "c")
 		good.OK("render " + args)
 		require.Equal(t, "abc", shown())
@@ -77,20 +94,66 @@ func TestADeletionBetweenTwoRunsNeedsNoConfirmation(t *testing.T) {
 		m.OK("del /app/a")
 		m.OK("compact 5")
 		m.OK("render " + args)
-		require.Equal(t, "bc", shown(), "a newer key shows that no restore has taken it")
+		require.Equal(t, "bc", shown())
 
 		m.OK("del /app/c")
 		m.OK("compact 6")
-		_, stderr := m.Run(1, "", "render "+args)
-		require.Equal(t, "bc", shown(), "a restore of an older backup would look the same")
-		confirm(t, stderr)
 		m.OK("render " + args)
+		require.Equal(t, "b", shown())
 
 		m.OK("del /app/b")
 		m.OK("render " + args)
 		m.OK("render " + args)
 		require.Empty(t, shown())
 	})
+}
+
+func TestARestoreChangesNoFileUntilSomebodyActs(t *testing.T) {
+	bothTargets(t, func(t *testing.T, args string, shown func() string) {
+		m := clitest.Start(t, commands)
+		m.Put(0, "/app/a", "old", "/app/c", "revoked")
+		backup := backUp(m)
+		m.Put(0, "/app/a", "a")
+		m.OK("put --ttl 24h /app/b b")
+		m.OK("del /app/c")
+		m.OK("render " + args)
+
+		for _, flags := range [][]string{nil, bump} {
+			m = restore(m, backup, flags...)
+			m.OK("put --ttl 24h /app/other ''")
+			m.CompactAll()
+			_, stderr := m.Run(1, "", "render "+args)
+			require.Contains(t, stderr, `the cluster lacks "/app/b", and shows no deletion. `+
+				`It has an older value of "/app/a". It has the deleted "/app/c" again.`)
+			require.Equal(t, "ab", shown())
+		}
+		m.Put(0, "/app/a", "A", "/app/b", "B")
+		m.Run(1, "", "render "+args)
+		m.OK("del /app/c")
+		m.OK("render " + args)
+		require.Equal(t, "AB", shown())
+
+		m = restore(m, backup)
+		_, stderr := m.Run(1, "", "render "+args)
+		confirm(m, stderr)
+		m.OK("render " + args)
+		require.Equal(t, "oldrevoked", shown())
+
+		// A confirmation in a backup does not count.
+		backup = backUp(m)
+		m.Put(0, "/app/b", "b")
+		m.OK("render " + args)
+		restore(m, backup, bump...).Run(1, "", "render "+args)
+	})
+}
+
+func TestATemplateDoesNotSeeAConfirmation(t *testing.T) {
+	dir := confdir(t, resource("a", "keys = ['/app']", `{{ls "/app"}}{{len (gets "/app/*")}}`))
+	m := clitest.Start(t, commands)
+	m.Put(0, "/app/a", "a")
+	m.Put(m.NewLease(), "/app/", "")
+	m.OK("render --confdir " + dir)
+	require.Equal(t, "[a]1", textOf(t, dir, "out/a"))
 }
 
 func TestTheDeletionOfAnotherKeyOfThatNameProvesNothing(t *testing.T) {
@@ -114,24 +177,10 @@ func TestANewerKeyOfAnotherClusterProvesNoDeletion(t *testing.T) {
 	m.Put(0, "app/b", "B")
 	m.Put(0, "x", "")
 	m.CompactAll()
-	save(t, dir, files{"a": "a", ".cairn-render-keys-b18da5d8d86f5f97": originHeader +
+	save(t, dir, files{"a": "a", ".cairn-render-keys-b18da5d8d86f5f97": originHeader1 +
 		"cluster 1 revision 3\n2 false \"app/a\"\n3 false \"app/b\"\n"})
 	_, stderr := m.Run(1, "", "render app "+dir)
 	require.Contains(t, stderr, `the cluster lacks "app/a"`)
-}
-
-func TestAConfirmationThatWasNotNeededEnds(t *testing.T) {
-	bothTargets(t, func(t *testing.T, args string, shown func() string) {
-		good := clitest.Start(t, commands)
-		emptied := good.StartAnother()
-		good.Put(0, "/app/a", "a")
-		good.OK("render " + args)
-		_, stderr := emptied.Run(1, "", "render "+args)
-		confirm(t, stderr)
-		good.OK("render " + args)
-		emptied.Run(1, "", "render "+args)
-		require.Equal(t, "a", shown())
-	})
 }
 
 func TestAWatchWaitsForAllKeysOfAnEmptiedCluster(t *testing.T) {
@@ -153,7 +202,11 @@ func TestAWatchWaitsForAllKeysOfAnEmptiedCluster(t *testing.T) {
 
 			empty()
 			require.Equal(t, "ABC", shown())
-			confirm(t, s.stderr.String())
+			require.Contains(t, s.stderr.String(), "cairn put --ttl 10m /app/ ''")
+			lease, err := s.LeaseGrant(s.t.Context(), &pb.LeaseGrantRequest{TTL: 600})
+			require.NoError(t, err)
+			_, err = s.Put(s.t.Context(), &pb.PutRequest{Key: []byte("/app/"), Lease: lease.ID})
+			require.NoError(t, err)
 			s.wait(slowestRetry)
 			require.Empty(t, shown())
 		})
@@ -167,6 +220,9 @@ func TestAWatchNoticesAnEmptiedClusterThatHasPassedItsRevision(t *testing.T) {
 			s.Empty(false)
 			s.Set("/app/a=A", "/app/b=B", "/app/c=C")
 			s.Restart(s.t)
+			s.wait(slowestRetry)
+			require.Equal(t, "ab", shown(), "an etcd does not tell whether they come from a backup")
+			s.Set("/app/a=A", "/app/b=B")
 			s.wait(slowestRetry)
 			require.Equal(t, "ABC", shown())
 		})
@@ -187,19 +243,30 @@ func TestOneSettingWithATTLStandsForNoOther(t *testing.T) {
 		good.OK("del /app/b")
 		good.CompactAll()
 		good.OK("render " + args)
-		require.Equal(t, "a", shown(), "its lease may have ended")
+		require.Equal(t, "a", shown())
 	})
+}
+
+func TestASettingThatLooksLikeATaskCanBeLost(t *testing.T) {
+	m, dir := clitest.Start(t, commands), t.TempDir()
+	m.Put(0, "app/a", "a")
+	backup := backUp(m)
+	m.Put(0, "app/guilds/1123456789012345678", "premium")
+	m.OK("render app " + dir)
+	_, stderr := restore(m, backup).Run(1, "", "render app "+dir)
+	require.Contains(t, stderr, `lacks "app/guilds/1123456789012345678"`)
 }
 
 func TestATemplateDoesNotWaitForAFinishedTask(t *testing.T) {
 	dir := confdir(t, resource("a", "keys = ['/app']", `{{getv "/app/color"}}`))
 	m, task := clitest.Start(t, commands), "/app/mails/0000000000000000001"
 	m.Put(0, "/app/color", "blue")
-	m.Put(0, task, "x")
-	m.OK("render --confdir " + dir)
+	m.Put(0, task, "x", keylayout.MarkKey("/app/mails"), "")
+	backup := backUp(m)
 	m.OK("del " + task)
+	m.OK("render --confdir " + dir)
+	m = restore(m, backup)
 	m.Put(0, "/app/color", "red")
-	m.CompactAll()
 	m.OK("render --confdir " + dir)
 	require.Equal(t, "red", textOf(t, dir, "out/a"))
 }
@@ -246,45 +313,7 @@ func TestAFolderGetsOnlySettings(t *testing.T) {
 	require.Equal(t, files{"color": "blue", "token": "secret"}, filesIn(t, dir))
 }
 
-// Later releases must read this origin.
-const originOfVersion1 = `cairn render keys 1
-cluster cdf818194e3a8c32 revision 7
-2 false "app/a b\n"
-5 true "app/\xff"
-`
-
-func TestTheOriginOfVersion1(t *testing.T) {
-	at, keys, ok := parseOrigin(originOfVersion1)
-	require.True(t, ok)
-	require.Equal(t, follow.Position{Cluster: 0xcdf818194e3a8c32, Revision: 7}, at)
-	require.Equal(t, []loss.Key{{Name: "app/a b\n", Created: 2},
-		{Name: "app/\xff", Created: 5, Leased: true}}, keys)
-	require.Equal(t, originOfVersion1, string(formatOrigin(at, keys)))
-
-	const name = ".cairn-render-keys-b18da5d8d86f5f97"
-	m, dir := clitest.Start(t, commands), t.TempDir()
-	m.Put(0, "app/new", "1")
-	save(t, dir, files{name: originOfVersion1, "a b\n": "1"})
-	_, stderr := m.Run(1, "", "render app "+dir)
-	require.Contains(t, stderr, fmt.Sprintf("lacks %q", "app/a b\n"))
-	save(t, dir, files{name: strings.Replace(originOfVersion1, "keys 1", "keys 2", 1)})
-	_, stderr = m.Run(1, "", "render app "+dir)
-	require.Contains(t, stderr, "is damaged, or comes from a newer cairn")
-}
-
-func FuzzAnOriginIsReadAsItIsWritten(f *testing.F) {
-	f.Add(originOfVersion1)
-	f.Fuzz(func(t *testing.T, text string) {
-		if at, keys, ok := parseOrigin(text); ok {
-			atAgain, keysAgain, ok := parseOrigin(string(formatOrigin(at, keys)))
-			require.True(t, ok)
-			require.Equal(t, at, atAgain)
-			require.Equal(t, keys, keysAgain)
-		}
-	})
-}
-
-func TestTheConfirmationForRunIsNoKeyOfAFile(t *testing.T) {
+func TestAConfirmationIsNoKeyOfAFile(t *testing.T) {
 	bothTargets(t, func(t *testing.T, args string, shown func() string) {
 		m := clitest.Start(t, commands)
 		m.Put(0, "/app/a", "a", "/app/web/x", "")

@@ -147,11 +147,12 @@ func (m *Mirror) filesOf(kvs []*client.KeyValue, ignoreCase bool) ([]file, error
 }
 
 // RefuseLoss comes before Write, for a caller without a guard of its own. It takes the newest keys,
-// which were read at a position, and fails if they lack one that has a file, without a proof of its
-// deletion. It holds the folder until Release.
+// with and without the confirmations, and fails if the cluster has lost what the files have. It
+// holds the folder until Release.
 func (m *Mirror) RefuseLoss(
-	a *frame.Session, kvs []*client.KeyValue, at follow.Position, past loss.History,
+	a *frame.Session, all, settings []*client.KeyValue, now follow.Present, past loss.History,
 ) error {
+	wasHeld := m.lock != nil
 	root, err := m.open()
 	if err != nil {
 		return err
@@ -165,19 +166,15 @@ func (m *Mirror) RefuseLoss(
 	if err != nil {
 		return err
 	}
-	groups := []loss.Group{{Range: follow.Prefix(m.Prefix), All: kvs, Used: kvs}}
-	// Weeks may lie between two starts, so a compaction often hides a deletion.
-	last := loss.Origin{At: o.at, Keys: o.keys, TrustsRevision: true}
-	names, err := last.Vanished(groups, at, past)
-	if err != nil {
-		return err
+	group := loss.Group{Range: follow.Prefix(m.Prefix), All: all, Used: settings}
+	err = o.checkFolder(root, record, group, now, past)
+	// Without the lock, the keys may only be older than those of another copy of the program.
+	if err == nil || wasHeld {
+		o.save(a, record.tag)
 	}
-	defer o.save(a, record.tag)
-	if err := o.refuseLoss(withFiles(root, m.Prefix, names)); err != nil {
-		o.at = follow.Position{} // a later compaction must not turn the loss into a deletion
+	if err != nil {
 		return fmt.Errorf("%s stays as it is: %w", words.Shown(m.Dir), err)
 	}
-	o.accept(groups, at)
 	return nil
 }
 

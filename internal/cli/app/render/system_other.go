@@ -8,9 +8,6 @@ import (
 	"os"
 )
 
-// createCommand makes an empty file, in cmd and in PowerShell.
-const createCommand = "echo yes > "
-
 // On Windows, a file gets the permissions of its folder. So all files count as equal in that.
 func accessOf(fs.FileInfo) access { return private }
 

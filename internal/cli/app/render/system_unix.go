@@ -13,9 +13,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/errno"
 )
 
-// createCommand makes an empty file.
-const createCommand = "touch "
-
 func accessOf(info fs.FileInfo) access {
 	stat := info.Sys().(*syscall.Stat_t)
 	return access{info.Mode().Perm(), int(stat.Uid), int(stat.Gid)}

@@ -1,7 +1,6 @@
 package render
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +76,7 @@ func (t *templates) update(ctx context.Context, keys *keyCopy, retry bool) (int,
 				removeDetails(f.detailsFile(ofUpdate))
 			}
 		} else if f.problem == nil {
-			f.origin.at = keys.follower.Position()
+			f.origin.advance(f.inputs.groups, keys.follower.Position())
 		}
 		if f.problem != nil {
 			problems = append(problems,
@@ -103,7 +102,7 @@ func (t *templates) updateFile(ctx context.Context, f *templateFile, keys *keyCo
 	groups := f.inputs.groups()
 	noKeys := len(groups) > 0 &&
 		!slices.ContainsFunc(groups, func(g loss.Group) bool { return len(g.Used) > 0 })
-	if first && noKeys && len(f.Keys) > 0 && len(f.origin.keys) == 0 {
+	if first && noKeys && len(f.Keys) > 0 && len(f.origin.Keys) == 0 {
 		t.app.Note("Warning: %s finds no key at or below %s. For keys that do not begin "+
 			"with a slash, write none there. Keys of the v2 API need 'cairn migrate-v2'.",
 			words.Shown(f.Path), words.Shown(strings.Join(f.Keys, ", ")))
@@ -124,12 +123,13 @@ func (t *templates) updateFile(ctx context.Context, f *templateFile, keys *keyCo
 	sameContent := old.has(wholeDisk{}, dest, content)
 	if old != nil && !sameContent { // otherwise nothing can be lost
 		if err := f.refuseLoss(ctx, keys, groups, noKeys); err != nil {
+			f.origin.saveKeys(t.app, "")
 			return err
 		}
 	}
 	if len(groups) > 0 {
 		f.origin.accept(groups, keys.follower.Position())
-		defer f.origin.saveKeys(t.app, "")
+		f.origin.saveKeys(t.app, "")
 	}
 	return t.replace(ctx, f, dest, old, content, sameContent)
 }
@@ -143,18 +143,6 @@ func (t *templates) warn(f *templateFile, warnings []string) {
 		}
 	}
 	f.warnings = warnings
-}
-
-func (f *templateFile) refuseLoss(
-	ctx context.Context, keys *keyCopy, groups []loss.Group, noKeys bool,
-) error {
-	// confd or an earlier release has made the file, so its keys are not known.
-	if !f.origin.exists && noKeys && !f.origin.takeConfirmation() {
-		return errors.New("the cluster has none of its keys. It may be an emptied or a wrong one. " +
-			f.origin.nextSteps())
-	}
-	names, err := f.origin.vanished(ctx, keys, groups)
-	return cmp.Or(err, f.origin.refuseLoss(names))
 }
 
 // access returns what the resource names. For the rest, a file keeps what it has, or is private.

@@ -107,8 +107,8 @@ func (o *options) refuseLoss(
 	ctx context.Context, a *frame.Session, c *client.Client, r source.Reading,
 ) error {
 	for i, folder := range o.folders {
-		keys := r.Settings.Keys[len(o.prefixes)+i]
-		if err := folder.RefuseLoss(a, keys, r.At, loss.HistoryOf(ctx, c)); err != nil {
+		all, settings := r.All[len(o.prefixes)+i], r.Settings.Keys[len(o.prefixes)+i]
+		if err := folder.RefuseLoss(a, all, settings, r.Present, loss.HistoryOf(ctx, c)); err != nil {
 			return err
 		}
 	}
