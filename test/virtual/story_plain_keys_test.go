@@ -195,11 +195,15 @@ func TestHeartbeatsLeaveNoLeases(t *testing.T) {
 		}
 		senders.Wait()
 		require.Equal(t, 1, leases())
-		for _, end := range []string{"PUT /kv/k", "DELETE /kv/k"} {
-			require.Equal(t, 204, send(0, "PUT /kv/k?ttl=720h"))
-			require.Equal(t, 204, send(1, end))
-			require.Zero(t, leases(), end)
-		}
+		require.Equal(t, 204, send(1, "PUT /kv/k"))
+		require.Zero(t, leases())
+
+		// An undo of a deletion needs the lease. It expires by itself.
+		require.Equal(t, 204, send(0, "PUT /kv/k?ttl=30s"))
+		require.Equal(t, 204, send(1, "DELETE /kv/k"))
+		require.Equal(t, 1, leases())
+		time.Sleep(32 * time.Second)
+		require.Zero(t, leases())
 
 		// The lease of a program stays, and so does one that has got a second key.
 		own, err := s.k.Grant(s.ctx, 3600)
@@ -209,7 +213,7 @@ func TestHeartbeatsLeaveNoLeases(t *testing.T) {
 		now, err := s.k.Get(s.ctx, "k")
 		require.NoError(t, err)
 		s.ok(s.k.Put(s.ctx, "second", "v", clientv3.WithLease(clientv3.LeaseID(now.Kvs[0].Lease))))
-		s.plainIs(204, "DELETE /kv/k", "", "Authorization", "Basic "+
+		s.plainIs(204, "PUT /kv/k", "", "Authorization", "Basic "+
 			base64.StdEncoding.EncodeToString([]byte(virtual.User+":"+virtual.Password)))
 		require.Equal(t, 2, leases())
 		require.Equal(t, "v", s.storedValue("second"))

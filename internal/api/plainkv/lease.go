@@ -26,8 +26,8 @@ func (x *exchange) revoke(lease int64) {
 		&pb.LeaseRevokeResponse{}, 0, nil)
 }
 
-// settle follows a write of the key at a revision. It revokes the lease that an earlier PUT has
-// made for the key, and reports whether the write has created the key.
+// settle follows a put of the key at a revision. It revokes the lease that an earlier PUT has
+// made for the key, and reports whether the put has created the key.
 //
 // It reads the state, because a call would need the permission to read, which a sender of
 // heartbeats may lack. That sender learns only what a DELETE tells, too.

@@ -86,28 +86,28 @@ func (x *exchange) transact(op *pb.RequestOp) (*pb.TxnResponse, error) {
 }
 
 func (x *exchange) remove() error {
-	revision, deleted, err := x.removeIfUnchanged(&pb.DeleteRangeRequest{Key: []byte(x.key)})
+	deleted, err := x.removeIfUnchanged(&pb.DeleteRangeRequest{Key: []byte(x.key)})
 	switch {
 	case err != nil:
 		return err
 	case deleted == 0:
 		return errNotFound
 	}
-	x.settle(revision)
+	// The lease of a ttl stays until it expires: an undo can bring the key back only with it.
 	x.w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-func (x *exchange) removeIfUnchanged(q *pb.DeleteRangeRequest) (revision, deleted int64, _ error) {
+func (x *exchange) removeIfUnchanged(q *pb.DeleteRangeRequest) (deleted int64, _ error) {
 	if x.compares(0) == nil {
 		r := &pb.DeleteRangeResponse{}
 		err := x.call(pb.KV_DeleteRange_FullMethodName, q, r, 0, nil)
-		return r.GetHeader().GetRevision(), r.GetDeleted(), err
+		return r.GetDeleted(), err
 	}
 	r, err := x.transact(&pb.RequestOp{
 		Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: q}})
 	if err != nil {
-		return 0, 0, err
+		return 0, err
 	}
-	return r.Header.Revision, r.Responses[0].GetResponseDeleteRange().GetDeleted(), nil
+	return r.Responses[0].GetResponseDeleteRange().GetDeleted(), nil
 }
