@@ -77,6 +77,7 @@ func (s *Server) Audit(
 		ask.To = time.Unix(q.To, 0).Add(time.Duration(q.ToMicros) * time.Microsecond)
 	}
 	page := &inspectpb.AuditPage{}
+	var answers []*auditLines
 	for _, a := range auditQuestion.askAll(ctx, s, ask) {
 		switch {
 		case a.answer == nil:
@@ -84,17 +85,26 @@ func (s *Server) Audit(
 		case a.answer.None:
 			page.Without = append(page.Without, nameOf(a.member))
 		default:
-			page.Lines = append(page.Lines, a.answer.Lines...)
-			page.More = page.More || a.answer.More
+			answers = append(answers, a.answer)
 		}
 	}
-	slices.SortStableFunc(page.Lines, func(a, b string) int {
-		return cmp.Compare(timeOf(b), timeOf(a))
-	})
-	if len(page.Lines) > ask.Limit {
-		page.Lines, page.More = page.Lines[:ask.Limit], true
-	}
+	page.Lines, page.More = mergeAudit(answers, ask.Limit)
 	return page, nil
+}
+
+// mergeAudit returns the newest lines, without a gap. So it ends with the last line of an answer
+// that was cut: the next page begins there, and that member has further lines.
+func mergeAudit(answers []*auditLines, limit int) (lines []string, more bool) {
+	var complete string // the time back to which all lines are known
+	for _, a := range answers {
+		lines, more = append(lines, a.Lines...), more || a.More
+		if a.More && len(a.Lines) > 0 {
+			complete = max(complete, timeOf(a.Lines[len(a.Lines)-1]))
+		}
+	}
+	lines = slices.DeleteFunc(lines, func(line string) bool { return timeOf(line) < complete })
+	slices.SortStableFunc(lines, func(a, b string) int { return cmp.Compare(timeOf(b), timeOf(a)) })
+	return first(lines, limit), more || len(lines) > limit
 }
 
 // timeOf returns the first field of a line, its time. It has the same length in all lines.
