@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/pprof"
+	"runtime"
 	"strconv"
 
 	"golang.org/x/net/trace"
@@ -34,6 +35,7 @@ func (p *Pages) debugRoutes(mux *access.Mux) {
 
 // ProfileRoutes adds the profiles of this process.
 func ProfileRoutes(add func(pattern string, h http.Handler)) {
+	runtime.SetMutexProfileFraction(5) // one wait of five, as in etcd. Without it, there is none
 	for name, h := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile,
 		"symbol": pprof.Symbol, "trace": pprof.Trace,

@@ -104,6 +104,8 @@ func TestDebug(t *testing.T) {
 	s := newSite(t, apitest.NewMember(t), func(c *Config) { c.Pprof, c.Traces = true, true })
 	require.Equal(t, 200, s.do("GET", "/debug/pprof/cmdline").Code)
 	require.Equal(t, 200, s.do("GET", "/debug/pprof/goroutine").Code)
+	require.Contains(t, s.do("GET", "/debug/pprof/mutex?debug=1").Body.String(),
+		"sampling period=5\n")
 	require.Equal(t, 200, s.do("GET", "/debug/requests").Code)
 	require.Equal(t, 200, s.do("GET", "/debug/events").Code)
 	var vars struct {
