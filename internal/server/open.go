@@ -11,6 +11,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
+	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/api/redirect"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/base/latency"
@@ -75,6 +76,7 @@ func (s *Server) open(ctx context.Context, joined *bootstrap.Cluster) error {
 	if s.cfg.Inspect {
 		s.samples, s.owners = &access.Samples{}, &access.Owners{}
 	}
+	token.KeepSignOuts(s.tokens, s.dir, s.log)
 	s.rpc = s.newRPC()
 	s.rpc.RegisterHealer(s)
 	s.inspect = s.newInspect()

@@ -12,6 +12,20 @@ import (
 
 var errLearnerWaits = errors.New("a learner writes no sign-outs")
 
+// keepSignOutsSaved keeps a JWT ended after a restart of all members.
+func (s *Server) keepSignOutsSaved() {
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	s.background.Go(func() {
+		defer close(ended)
+		token.SignOutsOf(s.tokens).KeepSaved(ctx)
+	})
+	s.closers.push(func() { // before the data directory is released
+		cancel()
+		<-ended
+	})
+}
+
 // repeatSignOuts keeps a token ended at a member that has restarted, or has got a snapshot.
 // It returns when ctx ends.
 func repeatSignOuts(ctx context.Context, tokens token.Provider, h *host.Host) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
@@ -34,10 +33,6 @@ func (r *run) keepSigningOut() (check func()) {
 		}
 	})
 	return func() {
-		crashesAll := func(f fault) bool { return f.kind == crashAll }
-		if r.JWT && (slices.ContainsFunc(r.faults, crashesAll) || r.Voters == 1) {
-			return // only the memory of the members has the sign-outs
-		}
 		for _, m := range r.c.Members {
 			if !m.Serves() {
 				continue

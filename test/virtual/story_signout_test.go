@@ -83,6 +83,21 @@ func TestTheSignOutOfAJWTOutlivesARollingRestart(t *testing.T) {
 	})
 }
 
+func TestTheSignOutOfAJWTOutlivesARestartOfAllMembers(t *testing.T) {
+	tellSignOut(t, true, func(s oldStreams, ended, _ plainLogin) {
+		ended.signOutAt(s.Leader())
+		for range 2 { // the first start may apply the entry again
+			for _, m := range s.Members {
+				m.Stop()
+			}
+			for _, m := range s.Members {
+				m.Start()
+			}
+			time.Sleep(10 * time.Second)
+		}
+	})
+}
+
 // openStreams opens each kind of call that outlives the expiry of its token. The functions use
 // these calls, or wait for their ends.
 func (p plainLogin) openStreams() map[string]func() error {

@@ -89,6 +89,7 @@ func (h *HTTP) SignOut(propose Proposer) http.Handler {
 			WriteError(w, http.StatusServiceUnavailable, err.Error())
 			return
 		}
+		h.Users.signOuts.Save()
 		w.WriteHeader(http.StatusNoContent)
 	})
 }

@@ -56,7 +56,7 @@ func newJWT(opts map[string]string, log *slog.Logger) (*signed, error) {
 	}
 	s := &signed{method: jwt.GetSigningMethod(opts["sign-method"]), ttl: defaultTTL,
 		signOuts: newSignOuts()}
-	s.Skipped() // a JWT outlives a restart of the member, and its sign-out does not
+	s.Skipped() // a crash may have kept a sign-out from the file
 	if s.method == nil || s.method == jwt.SigningMethodNone {
 		return fail("sign-method=%q is unknown: use RS, PS, ES or HS with 256, 384 or 512, or EdDSA", opts["sign-method"])
 	}

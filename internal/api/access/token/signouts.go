@@ -39,6 +39,8 @@ type SignOuts struct {
 
 	missed chan struct{} // this member must ask
 	asked  chan struct{} // a member has asked
+	added  chan struct{} // the file lacks one
+	file   *signOutFile  // nil unless KeepSignOuts has set it
 }
 
 type signOut struct {
@@ -83,6 +85,7 @@ func newSignOuts() *SignOuts {
 		owned:  map[wire.Digest]int{},
 		missed: make(chan struct{}, 1),
 		asked:  make(chan struct{}, 1),
+		added:  make(chan struct{}, 1),
 	}
 }
 
@@ -131,6 +134,7 @@ func (s *SignOuts) apply(text string, now time.Time) (names []wire.Digest) {
 			s.owned[one.owner]++
 			s.order = append(s.order, one)
 			s.count.Add(1)
+			raise(s.added)
 		}
 	}
 	return names
