@@ -42,7 +42,7 @@ import (
 )
 
 // Version is the etcd version whose behaviour the server shows.
-const Version = "3.7.3"
+const Version = "3.7.5"
 
 // Server is a running member.
 type Server struct {

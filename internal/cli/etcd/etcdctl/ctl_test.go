@@ -154,7 +154,7 @@ func TestProcessModel(t *testing.T) {
 		code     int
 		out, err string // parts
 	}{
-		{"version", 0, "etcdctl version: 3.7.3\nAPI version: 3.7\n", ""},
+		{"version", 0, "etcdctl version: 3.7.5\nAPI version: 3.7\n", ""},
 		{"", 0, "Key-value commands:", ""},
 		{"help", 0,
 			`Use "etcdctl options" for a list of global command-line options (applies to all commands).` + "\n", ""},

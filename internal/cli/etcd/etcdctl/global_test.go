@@ -85,7 +85,7 @@ func TestEnvironment(t *testing.T) {
 		{"arguments come first", "ETCDCTL_COMMAND_TIMEOUT=abc", "get", result{code: 128,
 			err: "Error: get command needs one argument as key and an optional argument as range_end\n"}},
 		{"version does not look", "ETCDCTL_COMMAND_TIMEOUT=abc ETCDCTL_FROB=1", "version",
-			result{out: "etcdctl version: 3.7.3\nAPI version: 3.7\n"}},
+			result{out: "etcdctl version: 3.7.5\nAPI version: 3.7\n"}},
 		{"a local flag has no variable", "ETCDCTL_KEYS_ONLY=true", "get foo",
 			result{out: "foo\nbar\n", err: "unrecognized"}},
 		{"the switch for the old way", "ETCDCTL_STRICT_ENV=true ETCDCTL_WRITE_OUT=json",

@@ -14,7 +14,7 @@ import (
 
 // The versions that the tool prints.
 const (
-	Version    = "3.7.3"
+	Version    = "3.7.5"
 	APIVersion = "3.7"
 )
 

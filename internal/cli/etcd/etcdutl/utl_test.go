@@ -47,7 +47,7 @@ func TestFormats(t *testing.T) {
 		require.Equal(t, want, run("hashkv", etcd34, "-w", format))
 	}
 	require.Equal(t, result{out: "235e37d3, 33, 30, 25 kB, \n"}, run("snapshot", "status", etcd34))
-	require.Equal(t, result{out: "etcdutl version: 3.7.3\nAPI version: 3.7\n"}, run("version"))
+	require.Equal(t, result{out: "etcdutl version: 3.7.5\nAPI version: 3.7\n"}, run("version"))
 	require.Contains(t, run("completion", "bash").out, "etcdutl")
 }
 
