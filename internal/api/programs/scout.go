@@ -33,7 +33,7 @@ func (s *scout) findsProgram(kv mvcc.View) bool {
 
 // canShowProblem is false for the key of an instance or a lock: without a record, each may go.
 func canShowProblem(key string) bool {
-	_, inQueue := keylayout.SplitQueueKey(key)
-	return inQueue || strings.HasPrefix(key, keylayout.RecordRoot) ||
+	k, inQueue := keylayout.SplitQueueKey(key)
+	return (inQueue && k.Part.Declares()) || strings.HasPrefix(key, keylayout.RecordRoot) ||
 		strings.HasSuffix(key, keylayout.JobSuffix)
 }

@@ -267,6 +267,7 @@ func TestWithoutProgramsTheProblemsCostNoView(t *testing.T) {
 	m.put("web/a:1", `{"Addr":"a:1"}`, 9)
 	m.put("lock/1a", "", 0x1a)
 	m.put("config/color", "blue", 0)
+	m.put(taskKey("tenants/", 0), "premium", 0)
 	require.Empty(t, m.tracker.ForProblems(t.Context()).Report.Problems)
 	require.Nil(t, m.tracker.keys)
 }
