@@ -36,7 +36,8 @@ func TestBothKindsOfKeysAsEditorsSaveThem(t *testing.T) {
 			require.NoError(t, err)
 			public = append(public, name)
 		}
-		require.Equal(t, []string{hybrid.Recipient().String(), classic.Recipient().String()}, public)
+		want := []string{hybrid.Recipient().String(), classic.Recipient().String()}
+		require.Equal(t, want, public)
 	}
 }
 

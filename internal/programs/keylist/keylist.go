@@ -31,7 +31,8 @@ func Levels(key string) iter.Seq[Level] {
 				member = member[:end]
 			}
 			end := start + len(member)
-			if !yield(Level{key[:start], member, itemNumber(separator, member)}) || end == len(key) {
+			l := Level{key[:start], member, itemNumber(separator, member)}
+			if !yield(l) || end == len(key) {
 				return
 			}
 			separator, start = key[end], end+1

@@ -58,7 +58,8 @@ func (s *clusterSetup) grant(ctx context.Context, user, password string, adds bo
 		for _, a := range s.accesses() {
 			permission, verbs := a.permission()
 			for _, r := range rangesOf(a.prefix) {
-				if _, err := c.RoleGrantPermission(ctx, role, r.key, r.end, permission); err != nil {
+				_, err := c.RoleGrantPermission(ctx, role, r.key, r.end, permission)
+				if err != nil {
 					return err
 				}
 			}
@@ -79,7 +80,9 @@ func errDeleted(user string) error {
 
 // deletedAmong knows a deleted user by the role that it has left. It waits only briefly, because
 // certificates are also made before the cluster runs, and after its own have expired.
-func (s *clusterSetup) deletedAmong(ctx context.Context, names []string) (deleted []string, _ error) {
+func (s *clusterSetup) deletedAmong(
+	ctx context.Context, names []string,
+) (deleted []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, lookWithin)
 	defer cancel()
 	err := s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
@@ -92,7 +95,8 @@ func (s *clusterSetup) deletedAmong(ctx context.Context, names []string) (delete
 			return err
 		}
 		deleted = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-			return slices.Contains(users.Users, name) || !slices.Contains(roles.Roles, rolePrefix+name)
+			return slices.Contains(users.Users, name) ||
+				!slices.Contains(roles.Roles, rolePrefix+name)
 		})
 		return nil
 	})
@@ -112,7 +116,9 @@ func (s *clusterSetup) checkNotDeleted(ctx context.Context, user string) error {
 
 // leaveOutDeleted lets the certificate of a deleted user expire. It still opens the port.
 func (s *clusterSetup) leaveOutDeleted(ctx context.Context) {
-	names := slices.DeleteFunc(s.dir.Clients(), func(n string) bool { return n == clusterdir.Admin })
+	names := slices.DeleteFunc(s.dir.Clients(), func(n string) bool {
+		return n == clusterdir.Admin
+	})
 	if len(names) == 0 {
 		return
 	}

@@ -155,7 +155,8 @@ func TestAnItemThatMovesUpInheritsNothingWithoutAQuestion(t *testing.T) {
 	require.Equal(t, before, m.All())
 
 	m.Run(0, onlyBob, printed(t, stderr, "To keep it"))
-	want := map[string]string{"app/users/0/name": "bob", "app/users/0/admin": "true", "app/hosts": ""}
+	want := map[string]string{"app/users/0/name": "bob", "app/users/0/admin": "true",
+		"app/hosts": ""}
 	require.Equal(t, want, m.All())
 	m.Run(0, both, line)
 	m.Run(0, onlyBob, line+" --prune")

@@ -75,7 +75,9 @@ func (f editFinder) print(ctx context.Context, out io.Writer) error {
 	suspects := slices.DeleteFunc(slices.Clone(f.plan.change.Writes), func(w bulk.Write) bool {
 		return w.Seen != 0 && w.Seen <= last
 	})
-	slices.SortStableFunc(suspects, func(a, b bulk.Write) int { return cmp.Compare(b.Seen, a.Seen) })
+	slices.SortStableFunc(suspects, func(a, b bulk.Write) int {
+		return cmp.Compare(b.Seen, a.Seen)
+	})
 	asked := min(len(suspects), maxQuestions)
 	for _, w := range suspects[:asked] {
 		versions, err := f.versions(ctx, w.Key)

@@ -53,8 +53,9 @@ type oldLists struct {
 // readOldLists takes the keys of the prefix. Item 10 comes before item 2, so it needs a pass of its
 // own. Without lists, it reads nothing.
 func readOldLists(ls lists, prefix string, present bulk.KeyStream) (*oldLists, error) {
-	old := &oldLists{lists: ls, prefix: prefix, lengths: map[string]int{}, values: map[uint64]bool{},
-		seed: maphash.MakeSeed(), moved: map[item]bool{}, kept: map[item]string{}}
+	old := &oldLists{lists: ls, prefix: prefix, lengths: map[string]int{},
+		values: map[uint64]bool{}, seed: maphash.MakeSeed(), moved: map[item]bool{},
+		kept: map[item]string{}}
 	if len(ls.byStart) == 0 {
 		return old, nil
 	}

@@ -89,7 +89,7 @@ type sourceOptions struct {
 	skipCheck bool
 	stdin     io.Reader // for the path "-"
 	stdinName string    // of the file that it stands for
-	// command returns "cairn apply ARGUMENTS" for the cluster of this run, for the advice in an error.
+	// command returns "cairn apply ARGUMENTS" for the cluster of this run, for advice.
 	command func(arguments string) string
 }
 

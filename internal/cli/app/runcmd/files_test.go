@@ -42,7 +42,8 @@ func TestAnEncryptedFileIsNoVariable(t *testing.T) {
 		{"app/f/prod.env", ofSops, ""},
 		{"app/prod.env", "A=1", ""},
 	} {
-		_, err := o.decryptVariables([]*mvccpb.KeyValue{{Key: []byte(c.key), Value: []byte(c.value)}})
+		kv := &mvccpb.KeyValue{Key: []byte(c.key), Value: []byte(c.value)}
+		_, err := o.decryptVariables([]*mvccpb.KeyValue{kv})
 		if c.want == "" {
 			require.NoError(t, err)
 		} else {
