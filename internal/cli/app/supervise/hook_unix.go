@@ -31,7 +31,7 @@ func RunHook(ctx context.Context, line string, output io.Writer) Result {
 	}
 	defer func() { _ = reader.Close() }()
 	cmd := exec.Command("/bin/sh", "-c", line)
-	cmd.Env = HideCredentials(os.Environ())
+	cmd.Env = environFor(cmd.Args, HideCredentials(os.Environ()), nil)
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = writer, writer, &syscall.SysProcAttr{Setsid: true}
 	pid, exit, err := startChild(cmd)
 	_ = writer.Close()
