@@ -6,7 +6,7 @@
 set -uo pipefail
 cd "$(dirname "$0")" || exit 1
 . ../packages.sh
-for tool in curl jq openssl nginx gunicorn javac:default-jdk-headless; do # PROGRAM[:PACKAGE]
+for tool in curl jq openssl nginx gunicorn systemctl:systemd javac:default-jdk-headless; do # PROGRAM[:PACKAGE]
 	command -v "${tool%:*}" >/dev/null || need "${tool#*:}" || {
 		echo "FAIL: the use cases need ${tool#*:}" >&2
 		exit 1
