@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -153,6 +154,7 @@ func (u *unit) control(args ...string) string {
 }
 
 func (u *unit) show(property string) string {
+	time.Sleep(200 * time.Millisecond) // real time: the polls of many units would fill the machine
 	return u.control("show", "--value", "--property="+property)
 }
 

@@ -166,7 +166,7 @@ func eatMemory(plan string) func(*unit) {
 			u.t.Skip("the controller for memory is not in version 2 of this machine's cgroups")
 		}
 		u.addTask()
-		u.start(plan, "MemoryMax=200M", "MemorySwapMax=0", "OOMPolicy=stop")
+		u.start(plan, "MemoryMax=100M", "MemorySwapMax=0", "OOMPolicy=stop")
 		u.endsWith("oom-kill")
 		u.hasCrashed("for its memory")
 	}
