@@ -72,7 +72,8 @@ func TestCommandsWrapEachOtherWithAPassword(t *testing.T) {
 	}
 	s.write("spy", `pid=$$
 		while env; [ "$pid" != "$TEST" ]; do
-			cat /proc/$pid/environ /proc/$pid/cmdline; pid=$(awk '/^PPid/ {print $2}' /proc/$pid/status)
+			cat /proc/$pid/environ /proc/$pid/cmdline
+			pid=$(awk '/^PPid/ {print $2}' /proc/$pid/status)
 		done; echo "searched with $COLOR"`)
 	const run, watch, work = "run --env config", "run --env config --watch", "queue work NAME"
 	const lock, job = "lock NAME", "lock NAME --once-per " + century

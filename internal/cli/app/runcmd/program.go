@@ -24,8 +24,8 @@ func (o *options) programOf(
 		c := supervise.Command{Kind: supervise.Server, Args: o.program, Env: o.environOf(s),
 			Stdin: a.Stdin, PassesInput: true, Stdout: a.Stdout, Stderr: a.Stderr, Signals: signals,
 			Stop: stop, StopTimeout: o.stopTimeout, Ended: ended,
-			// A service has to serve until it has left the list. And a script that ends its children
-			// with "kill 0" must not turn a restart into a stop.
+			// A service has to serve until it has left the list. And a script that ends its
+			// children with "kill 0" must not turn a restart into a stop.
 			Shielded: true}
 		started := time.Now()
 		result := c.Run()

@@ -51,7 +51,7 @@ type unitPhase int
 
 const (
 	noProgram      unitPhase = iota // or one that stops: cairn answers
-	programBusy                     // it starts, or stops by itself: cairn answers until the deadline
+	programBusy                     // it starts or stops: cairn answers until the deadline
 	programServing                  // the program answers
 )
 
