@@ -114,7 +114,7 @@ func jobValues(j *overview.Job) values {
 		result = j.LastFailure
 	}
 	return values{"machine": overview.Word(j.Machine), "result": result,
-		"started": j.Started.UTC().Format(time.RFC3339), "period": j.Period().String(),
+		"started": j.Started.UTC().Format(time.RFC3339), "period": overview.Word(j.ScheduleText()),
 		"key": overview.Word(j.Name + jobrecord.Suffix)}
 }
 

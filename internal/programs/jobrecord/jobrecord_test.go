@@ -15,6 +15,8 @@ func at(t *testing.T, text string) time.Time {
 	return parsed
 }
 
+func every(period time.Duration) Schedule { return Schedule{every: period, zone: time.UTC} }
+
 func TestJudge(t *testing.T) {
 	for _, c := range []struct {
 		why    string
@@ -34,9 +36,9 @@ func TestJudge(t *testing.T) {
 		{"and begins on Monday", "10T23:00:00Z", "11T00:00:00Z", 7 * day, Due},
 	} {
 		last := &Record{Started: at(t, c.last)}
-		require.Equal(t, c.want, Judge(last, at(t, c.now), c.period), c.why)
+		require.Equal(t, c.want, every(c.period).Judge(last, at(t, c.now)), c.why)
 	}
-	require.Equal(t, Due, Judge(nil, time.Now(), time.Hour))
+	require.Equal(t, Due, every(time.Hour).Judge(nil, time.Now()))
 }
 
 // A scheduler calls all machines at each full hour of its own clock.
@@ -50,8 +52,8 @@ func TestEachPeriodHasOneStartWithClocksThatDiffer(t *testing.T) {
 			starts := 0
 			for _, skew := range skews {
 				now := at(t, "05T10:00:00Z").Add(time.Duration(hour)*time.Hour + skew)
-				now = now.Add(Early(now, time.Hour))
-				if Judge(last, now, time.Hour) == Due {
+				now = now.Add(every(time.Hour).Early(nil, now))
+				if every(time.Hour).Judge(last, now) == Due {
 					last = &Record{Started: now}
 					starts++
 				}
@@ -62,9 +64,9 @@ func TestEachPeriodHasOneStartWithClocksThatDiffer(t *testing.T) {
 }
 
 func TestOnlyTheEndOfAPeriodIsEarly(t *testing.T) {
-	require.Zero(t, Early(at(t, "05T10:59:00Z"), time.Hour), "cron may be set to this minute")
-	require.Zero(t, Early(at(t, "05T11:00:00Z"), time.Hour))
-	require.Zero(t, Early(at(t, "05T10:00:01Z"), 2*time.Second))
+	require.Zero(t, every(time.Hour).Early(nil, at(t, "05T10:59:00Z")), "cron may be set to this minute")
+	require.Zero(t, every(time.Hour).Early(nil, at(t, "05T11:00:00Z")))
+	require.Zero(t, every(2*time.Second).Early(nil, at(t, "05T10:00:01Z")))
 }
 
 // The files have the values of version 1. They must not change: each later release reads them.

@@ -23,7 +23,7 @@ const (
 	// version is the one that a reader must know. A machine that does not know it runs no job.
 	version = 1
 	// minor counts the additions that an earlier reader can ignore.
-	minor = 1
+	minor = 2
 )
 
 // The results of a run, beside the failures of its command.
@@ -46,7 +46,7 @@ type Record struct {
 	// Holder is the runner's key in the lock.
 	Holder string `json:"holder"`
 
-	// The other fields come with the minor version 1. A runner that does not know them drops them.
+	// The next fields come with the minor version 1. A runner that does not know them drops them.
 
 	PeriodSeconds float64 `json:"period_seconds,omitzero"`
 	// LastOK is the last of the earlier runs that has succeeded.
@@ -57,6 +57,17 @@ type Record struct {
 	// Pauses are recent times between two starts that were longer than the period. They tell the
 	// nights and weekends of the schedule.
 	Pauses []Span `json:"pauses,omitempty"`
+
+	// These come with the minor version 2. The runner stores what follows from its schedule, so that
+	// a reader needs neither the zone nor the rules of cron.
+
+	// Schedule has the fields of a crontab line. Then there is no PeriodSeconds.
+	Schedule string `json:"schedule,omitzero"`
+	// Zone is the name of the zone of a crontab line or of whole days, if the runner knows it.
+	Zone     string `json:"zone,omitzero"`
+	InPeriod Span   `json:"period,omitzero"` // that this run has used up
+	// NextBy is the end of the last period in which the next run may start.
+	NextBy time.Time `json:"next_by,omitzero"`
 }
 
 // Span is a stretch of time.
@@ -65,7 +76,10 @@ type Span struct {
 	To   time.Time `json:"to"`
 }
 
-func (s Span) length() time.Duration { return s.To.Sub(s.From) }
+// Length returns the time from From to To.
+func (s Span) Length() time.Duration { return s.To.Sub(s.From) }
+
+func (s Span) has(t time.Time) bool { return !t.Before(s.From) && t.Before(s.To) }
 
 // ErrUnreadable means that the key of a record has another value.
 var ErrUnreadable = errors.New("is no record of a run that this release can read")
@@ -83,7 +97,8 @@ func Parse(key string, value []byte) (*Record, error) {
 
 // isInBounds makes sure that the record can be written again, and its times be shown.
 func (r *Record) isInBounds() bool {
-	times := []time.Time{r.Started, r.Ended, r.LastOK.From, r.LastOK.To}
+	times := []time.Time{r.Started, r.Ended, r.LastOK.From, r.LastOK.To, r.InPeriod.From,
+		r.InPeriod.To, r.NextBy}
 	for _, p := range r.Pauses {
 		times = append(times, p.From, p.To)
 	}

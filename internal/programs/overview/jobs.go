@@ -71,13 +71,13 @@ func (j *Job) Problems() (problems []Problem) {
 	if j.Overdue {
 		problems = append(problems, Problem{Kind: JobOverdue, Name: j.Name, Count: 1, Since: j.Due,
 			Text: fmt.Sprintf("The job %s is overdue: it has not started since %s, and its period "+
-				"is %v.", name, started, j.Period()) + j.lastSuccess(),
+				"is %s.", name, started, Word(j.ScheduleText())) + j.lastSuccess(),
 			Advice: "Check its scheduler on " + machine + ". " + retire})
 	}
 	if j.Hangs {
 		problems = append(problems, Problem{Kind: JobHangs, Name: j.Name, Count: 1, Since: j.Due,
-			Text: fmt.Sprintf("The job %s hangs: it has run on %s since %s, and its period is %v.",
-				name, machine, started, j.Period()) + j.lastSuccess(),
+			Text: fmt.Sprintf("The job %s hangs: it has run on %s since %s, and its period is %s.",
+				name, machine, started, Word(j.ScheduleText())) + j.lastSuccess(),
 			Advice: "No other run can start. Stop it on " + machine + "."})
 	}
 	return problems
@@ -122,7 +122,9 @@ func (j *jobs) list(now time.Time) []Job {
 		r := *stored
 		_, isHeld := j.holders[r.Holder]
 		r.Result = r.ResultIf(isHeld)
-		list = append(list, jobOf(strings.TrimSuffix(key, jobrecord.Suffix), r, now))
+		if !r.IsRetired(now) {
+			list = append(list, jobOf(strings.TrimSuffix(key, jobrecord.Suffix), r, now))
+		}
 	}
 	slices.SortFunc(list, func(a, b Job) int { return strings.Compare(a.Name, b.Name) })
 	return list

@@ -33,12 +33,10 @@ const (
 func Find(
 	ctx context.Context, c *client.Client, prefix string, now time.Time,
 ) (jobs []overview.Job, more bool, _ error) {
-	names, more, err := searchNames(ctx, c, prefix)
-	if status.Code(err) == codes.Unimplemented { // an etcd
-		names, more, err = scanNames(ctx, c, prefix)
-	}
+	keys := client.OpGet(prefix, client.WithPrefix())
+	names, more, err := findNames(ctx, c, keys.KeyBytes(), keys.RangeBytes(), mostFound)
 	if err != nil {
-		return nil, false, client.ContextError(ctx, err)
+		return nil, false, err
 	}
 	batches := slices.Collect(slices.Chunk(names, batchKeys))
 	if name, ok := strings.CutSuffix(prefix, "/"); ok { // its record is beside the prefix
@@ -113,15 +111,24 @@ func getAll(
 	return found, resp.Header.GetRevision(), nil
 }
 
+// findNames returns about so many names of jobs whose records are in a range.
+func findNames(
+	ctx context.Context, c *client.Client, from, to []byte, most int,
+) (names []string, more bool, _ error) {
+	names, more, err := searchNames(ctx, c, from, to, most)
+	if status.Code(err) == codes.Unimplemented { // an etcd
+		names, more, err = scanNames(ctx, c, from, to, most)
+	}
+	return names, more, client.ContextError(ctx, err)
+}
+
 // searchNames lets the member search among the keys that the user may read.
 func searchNames(
-	ctx context.Context, c *client.Client, prefix string,
+	ctx context.Context, c *client.Client, from, to []byte, most int,
 ) (names []string, more bool, _ error) {
-	keys := client.OpGet(prefix, client.WithPrefix())
-	from := keys.KeyBytes()
-	for len(from) > 0 && len(names) < mostFound {
+	for len(from) > 0 && len(names) < most {
 		batches, err := inspectpb.NewInspectClient(c.ActiveConnection()).Search(ctx,
-			&inspectpb.SearchRequest{Key: from, RangeEnd: keys.RangeBytes(),
+			&inspectpb.SearchRequest{Key: from, RangeEnd: to,
 				Text: regexp.QuoteMeta(jobrecord.Suffix) + "$", Regexp: true, Limit: maxHits})
 		from = nil
 		for err == nil {
@@ -144,14 +151,14 @@ func searchNames(
 }
 
 func scanNames(
-	ctx context.Context, c *client.Client, prefix string,
+	ctx context.Context, c *client.Client, from, to []byte, most int,
 ) (names []string, more bool, _ error) {
-	for kv, err := range c.Prefix(ctx, prefix, client.WithKeysOnly()) {
+	for kv, err := range c.Range(ctx, string(from), string(to), client.WithKeysOnly()) {
 		if err != nil {
 			return nil, false, err
 		}
 		if name, ok := strings.CutSuffix(string(kv.Key), jobrecord.Suffix); ok {
-			if len(names) == mostFound {
+			if len(names) == most {
 				return names, true, nil
 			}
 			names = append(names, name)

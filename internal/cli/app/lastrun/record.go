@@ -90,9 +90,8 @@ func Begin(
 }
 
 // End stores the result, unless a later run has begun. It needs no lock, and may be repeated.
-func (run *Run) End(ctx context.Context, at time.Time, result string) error {
-	key, ended := run.name+jobrecord.Suffix, run.record
-	ended.Ended, ended.Result = at, result
+func (run *Run) End(ctx context.Context, s jobrecord.Schedule, at time.Time, result string) error {
+	key, ended := run.name+jobrecord.Suffix, s.End(run.record, at, result)
 	_, err := run.kv.Txn(ctx).If(client.Compare(client.Value(key), "=", run.record.Encode())).
 		Then(client.OpPut(key, ended.Encode())).Commit()
 	return err

@@ -47,7 +47,7 @@ expires. If the key is deleted, they get SIGKILL at once.`,
 				return frame.BadArgs("lock takes a lock name argument and an optional command to execute")
 			}
 			r.name, r.command = args[0], args[1:]
-			if err := r.check(cmd); err != nil {
+			if err := r.check(a, cmd); err != nil {
 				return err
 			}
 			formats := frame.AllButTable
@@ -70,7 +70,7 @@ expires. If the key is deleted, they get SIGKILL at once.`,
 			if len(r.command) > 0 {
 				r.supervisor.Start() // beside the requests for the lock
 			}
-			if r.period > 0 {
+			if r.schedule != nil {
 				return lockOncePerPeriod(ctx, a, c, &r)
 			}
 			return holdLock(ctx, a, c, out, &r)
@@ -105,6 +105,9 @@ func takeLock(
 		concurrency.WithStartContext(reach))
 	if err != nil {
 		return nil, err
+	}
+	if r.onSession != nil {
+		r.onSession(s.Lease())
 	}
 	m := concurrency.NewMutex(s, r.name)
 	if err := r.acquire(ctx, reach, m, giveUp); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"time"
 
@@ -27,6 +28,9 @@ const watchDelay = 100 * time.Millisecond
 // errStarted means that another caller has started the command in this period.
 var errStarted = errors.New("the command has been started in this period")
 
+// errReplaced means that a later call waits for the lock in the place of this one.
+var errReplaced = errors.New("a later call waits")
+
 // periodicJob is one call of "lock --once-per".
 type periodicJob struct {
 	*frame.Session
@@ -47,6 +51,11 @@ func lockOncePerPeriod(
 	if errors.Is(err, errStarted) {
 		return j.explainSkip(time.Now())
 	}
+	if errors.Is(err, errReplaced) {
+		return frame.Fail(exitLockBusy, "an earlier run of %s has not ended, and a later call "+
+			"waits for it. To see that run: %s", words.Shown(r.name),
+			a.Command("locks", []string{r.name}, ""))
+	}
 	if errors.Is(err, lastrun.ErrNoAccess) {
 		return fmt.Errorf("%w. Root can allow both: %s", err, a.GrantCommand(r.name))
 	}
@@ -54,39 +63,71 @@ func lockOncePerPeriod(
 }
 
 func (j *periodicJob) lockAndRun(ctx context.Context) error {
-	if err := j.awaitPeriod(ctx); err != nil {
-		return err
-	}
-	giveUp := time.Now().Add(max(j.wait, recordWithin))
-	reach, cancel := reachable(ctx, j.Session, j.lockRequest)
+	// The next call comes within a period, so calls do not pile up while no member answers.
+	period := j.schedule.PeriodAt(time.Now())
+	inPeriod, endPeriod := context.WithTimeout(ctx, max(period.Length(), j.wait, j.Timeout()))
+	defer endPeriod()
+	reach, cancel := reachable(inPeriod, j.Session, j.lockRequest)
 	defer cancel()
 	if err := j.read(reach); err != nil {
 		return err
+	}
+	if early := j.schedule.Early(j.last.Record, time.Now()); early > 0 {
+		if err := clock.Sleep(ctx, early); err != nil {
+			return err
+		}
+		return j.lockAndRun(ctx)
 	}
 	if !j.isDue(time.Now()) {
 		return errStarted
 	}
 
-	// A waiter leaves when another caller starts the command, and not only when that has ended.
+	h, err := j.takeLock(ctx, reach, period.To)
+	if errors.Is(err, errStarted) {
+		return j.lockAndRun(ctx) // it reads the new record
+	}
+	if err != nil {
+		return err
+	}
+	defer j.sweep(ctx)
+	defer giveBack(j.c, h.session)
+	return runLocked(ctx, j.Session, h, j.lockRequest, j.begin)
+}
+
+// takeLock leaves when another caller starts the command, and not only when that has ended. It also
+// leaves for a later call.
+func (j *periodicJob) takeLock(ctx, reach context.Context, periodEnd time.Time) (*holding, error) {
 	waiting, endWait := context.WithCancelCause(ctx)
 	defer endWait(nil)
 	request, rev := *j.lockRequest, j.last.ReadAt
-	watch := time.AfterFunc(watchDelay, func() {
+	request.onSession = func(lease client.LeaseID) {
+		go func() {
+			if awaitReplacement(waiting, j.c, request.name, lease, periodEnd) {
+				endWait(errReplaced)
+			}
+		}()
+	}
+	defer time.AfterFunc(watchDelay, func() {
 		if awaitStart(waiting, j.c, request, rev) {
 			endWait(errStarted)
 		}
-	})
-	h, err := takeLock(waiting, reach, j.Session, j.c, j.lockRequest, giveUp)
-	watch.Stop()
-	endWait(nil)
-	if err != nil {
-		if errors.Is(context.Cause(waiting), errStarted) {
-			return j.lockAndRun(ctx) // it reads the new record
-		}
-		return err
+	}).Stop()
+	h, err := takeLock(waiting, reach, j.Session, j.c, &request,
+		time.Now().Add(max(j.wait, recordWithin)))
+	if cause := context.Cause(waiting); err != nil && ctx.Err() == nil && cause != nil {
+		return nil, cause
 	}
-	defer giveBack(j.c, h.session)
-	return runLocked(ctx, j.Session, h, j.lockRequest, j.begin)
+	return h, err
+}
+
+// sweep now and then deletes the records of retired jobs, after this call has added one. The job
+// has its result by then, so a failure is left to the next sweep.
+func (j *periodicJob) sweep(ctx context.Context) {
+	if j.last.Record == nil && rand.N(lastrun.SweepOneIn) == 0 {
+		ctx, cancel := context.WithTimeout(ctx, j.Timeout())
+		defer cancel()
+		_ = lastrun.Sweep(ctx, j.c, j.name, time.Now())
+	}
 }
 
 // awaitStart reports whether a run of the present period has begun after a revision. It is only a
@@ -94,7 +135,7 @@ func (j *periodicJob) lockAndRun(ctx context.Context) error {
 func awaitStart(ctx context.Context, c *client.Client, r lockRequest, rev int64) bool {
 	for range c.Watch(ctx, r.name+jobrecord.Suffix, client.WithRev(rev+1)) {
 		last, err := lastrun.Read(ctx, c, r.name)
-		if err == nil && jobrecord.Judge(last.Record, time.Now(), r.period) != jobrecord.Due {
+		if err == nil && r.schedule.Judge(last.Record, time.Now()) != jobrecord.Due {
 			return true
 		}
 	}
@@ -103,7 +144,7 @@ func awaitStart(ctx context.Context, c *client.Client, r lockRequest, rev int64)
 
 func (j *periodicJob) awaitPeriod(ctx context.Context) error {
 	for {
-		early := jobrecord.Early(time.Now(), j.period)
+		early := j.schedule.Early(j.last.Record, time.Now())
 		if early == 0 {
 			return nil
 		}
@@ -121,7 +162,7 @@ func (j *periodicJob) read(ctx context.Context) error {
 }
 
 func (j *periodicJob) isDue(now time.Time) bool {
-	return jobrecord.Judge(j.last.Record, now, j.period) == jobrecord.Due
+	return j.schedule.Judge(j.last.Record, now) == jobrecord.Due
 }
 
 // begin stores the record before the command starts, so that no crash allows a second start.
@@ -160,7 +201,7 @@ func (j *periodicJob) storeStart(
 	if !j.isDue(now) {
 		return nil, errStarted
 	}
-	record := jobrecord.Next(j.last.Record, machine, h.mutex.Key(), now, j.period)
+	record := j.schedule.Start(j.last.Record, machine, h.mutex.Key(), now)
 	err = frame.Retry(ctx, func() (err error) {
 		run, err = lastrun.Begin(ctx, j.c, j.name, record, h.Owner(), j.last)
 		return err
@@ -173,7 +214,7 @@ func (j *periodicJob) end(run *lastrun.Run, r supervise.Result, failure error) {
 	ended, result := time.Now(), resultOf(r, failure)
 	ctx, cancel := context.WithTimeout(j.c.Ctx(), j.Timeout())
 	defer cancel()
-	store := func() error { return run.End(ctx, ended, result) }
+	store := func() error { return run.End(ctx, *j.schedule, ended, result) }
 	if r.NotStarted { // another machine may be able to start it
 		store = func() error { return run.Cancel(ctx, j.last.Record) }
 	}
@@ -198,18 +239,17 @@ func (j *periodicJob) explainSkip(now time.Time) error {
 		words.Shown(j.name), j.last.Started.UTC().Format(time.RFC3339), words.Shown(j.last.Result))
 	ahead := j.last.Started.Sub(now).Round(time.Second)
 	free := j.Command("del", []string{j.name + jobrecord.Suffix}, "")
-	switch verdict := jobrecord.Judge(j.last.Record, now, j.period); {
+	switch verdict := j.schedule.Judge(j.last.Record, now); {
 	case verdict == jobrecord.FarAhead:
 		return fmt.Errorf("%s, which is %v ahead of this machine's clock. The command cannot "+
 			"start here before then. Set the clocks right. If that time is wrong, also run: %s",
 			run, ahead, free)
 	case verdict == jobrecord.Ahead:
 		run += fmt.Sprintf(", which is %v ahead of this machine's clock", ahead)
-	case jobrecord.MovedByClockChange(j.last.Record, now, j.period),
-		jobrecord.AnHourShort(j.last.Record, now, j.period):
+	case j.schedule.MayHaveLostRun(j.last.Record, now):
 		// No error: a scheduler that calls each minute makes the same call, and loses nothing.
 		run += ". If your scheduler calls only once per period, daylight saving time has moved " +
-			"this call, and a run is lost: give such a job half of its period"
+			"this call, and a run is lost: give --once-per the fields of its crontab line"
 	}
 	_, _ = fmt.Fprintf(j.Stderr, "Skipped: %s.\n", run)
 	return nil
