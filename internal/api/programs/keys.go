@@ -1,6 +1,7 @@
 package programs
 
 import (
+	"time"
 	"cmp"
 	"maps"
 	"slices"
@@ -96,8 +97,13 @@ func (h *heldKeys) take(kv mvcc.View, e mvcc.Entry) error {
 		}
 		k.Value = record.Fields().Value
 	}
+	inQueue, _ := keylayout.SplitQueueKey(k.Name)
+	wasQueue := h.view.IsQueue(inQueue.Queue)
 	h.drop(k.Name)
 	role := keylayout.RoleOf(k.Name, k.Value, k.Lease)
+	if role == keylayout.RoleTask && !wasQueue {
+		return nil // a setting
+	}
 	subject := subjectOf(role)
 	if slices.Contains(h.tooMany, subject) || !belongsToProgram(k, role) {
 		return nil
@@ -109,6 +115,11 @@ func (h *heldKeys) take(kv mvcc.View, e mvcc.Entry) error {
 	}
 	size := sizeOf(k, role)
 	h.view.Put(k)
+	if !wasQueue && h.view.IsQueue(inQueue.Queue) { // refill takes what were settings so far
+		for _, folder := range []string{inQueue.Queue + "/", inQueue.Queue + keylayout.AsideInfix} {
+			h.cutAt[folder] = folder + keylayout.TaskID(time.Unix(0, 0))
+		}
+	}
 	h.keys.Set(heldKey{k.Name, size, subject})
 	h.bytes, h.changed = h.bytes+size, true
 	h.bytesOf[subject] += size

@@ -189,6 +189,18 @@ func TestACallVisitsOnlyTheKeysThatHaveChanged(t *testing.T) {
 	require.Less(t, m.looks, 10)
 }
 
+func TestSettingsWithTheNamesOfTasksCostNoMemory(t *testing.T) {
+	m := newMember(t, 10_000)
+	for n := range 1000 {
+		m.put(taskKey(fmt.Sprint("tenants/", n, "/"), n), "premium", 0)
+	}
+	require.Empty(t, m.snapshot().Report.Queues)
+	require.Zero(t, m.tracker.keys.bytes)
+
+	m.put(keylayout.MarkKey("tenants/7"), "", 0)
+	require.Equal(t, 1, m.snapshot().Report.Queues[0].Waiting)
+}
+
 func TestAnUnhealthyMemberHasNoReport(t *testing.T) {
 	m := newMember(t, 1<<30)
 	require.NotNil(t, m.snapshot().Report)

@@ -89,6 +89,11 @@ func (v *View) Tasks(queue string, perState int) (tasks []Task) {
 	return tasks
 }
 
+// IsQueue reports whether a key of the view has declared a queue.
+func (v *View) IsQueue(name string) bool {
+	return v.queues[name] != nil && v.queues[name].isDeclared()
+}
+
 // queues has the keys of each queue by its name, also of a folder that may be declared later.
 type queues map[string]*queueKeys
 
