@@ -58,7 +58,7 @@ func TestEveryTaskIsDoneOnce(t *testing.T) {
 	}
 	left, err := q.Client.Get(soon(t), "mails", client.WithPrefix())
 	require.NoError(t, err)
-	require.Empty(t, left.Kvs)
+	require.Len(t, left.Kvs, 1, "the mark")
 	sent, err := q.Client.Get(soon(t), "sent/", client.WithPrefix(), client.WithCountOnly())
 	require.NoError(t, err)
 	require.EqualValues(t, tasks, sent.Count)

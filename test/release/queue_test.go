@@ -15,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/queue"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/test/process"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -82,14 +83,14 @@ func TestAWorkerOfAnEarlierReleaseSharesAQueue(t *testing.T) {
 
 	// Today's worker deletes the counter that the old one has left, and does a task of an old
 	// producer.
-	require.EqualValues(t, 1, count("queues/mails.taken/"))
+	require.EqualValues(t, 1, count("queues/mails.taken/attempts/"))
 	_, err = output(filepath.Dir(program), program, "-endpoint", member.Client, "mail to bob")
 	require.NoError(t, err)
 	task, leave := take(mails)
 	defer leave()
 	require.Equal(t, []any{"mail to bob", 1}, []any{task.Value, task.Attempts})
 	require.NoError(t, task.Done(ctx))
-	require.Zero(t, count("queues/mails.taken/"))
+	require.EqualValues(t, 1, count("queues/mails.taken/"), "the mark")
 }
 
 // 0.9.0 is the last release whose workers claim one task at a time, and know no "cairn queue".
@@ -138,7 +139,7 @@ func TestAWorkerOfAnEarlierReleaseSharesAQueueWithTheCommand(t *testing.T) {
 				begun = append(begun, line[1])
 			}
 		}
-		return left.Count == 0 && len(begun) >= len(added)
+		return left.Count == 1 && len(begun) >= len(added) // the mark stays
 	})
 	require.ElementsMatch(t, added, begun)
 }
@@ -202,8 +203,41 @@ func TestACommandOfAnEarlierReleaseSharesAQueue(t *testing.T) {
 
 	work(today, "mails", "5", "true")
 	testtime.Until(t, "the end of all records", func() bool {
-		return run(today, "get", "mails.", "--prefix") == ""
+		return run(today, "get", "mails.", "--prefix", "--keys-only") ==
+			keylayout.MarkKey("mails")+"\n\n"
 	})
+}
+
+// 0.11.0 is the last release that knows no mark, and takes NAME/ for another queue than NAME.
+func TestAReleaseWithoutMarksSharesAQueueAndAJob(t *testing.T) {
+	old, today := must(Build("0.11.0"))(t), process.Binary
+	member := process.StartSingle(t)
+	run := func(program string, args ...string) string {
+		args = append([]string{"--endpoints", member.Client}, args...)
+		return string(must(output(t.TempDir(), program, args...))(t))
+	}
+	work := func(program, want string) {
+		w := process.Background(t, program, "queue", "work", "shop/mails", "--endpoints",
+			member.Client, "--", "sh", "-c", `echo "got $(cat)"`)
+		testtime.Until(t, want, func() bool {
+			return strings.Contains(w.Printed(), want) && run(today, "get", "shop/mails/", "--prefix") == ""
+		})
+		w.Kill()
+	}
+	run(today, "put", "shop/size", "1")
+	run(today, "queue", "add", "shop/mails", "first")
+	require.NotContains(t, run(old, "run", "--env", "shop", "--", "env"), "MAILS_")
+	work(old, "got first")
+	require.Contains(t, run(today, "queue", "list"), "shop/mails ", "the mark stays")
+	run(old, "queue", "add", "shop/mails/", "second")
+	work(today, "got second")
+
+	job := func(period string) []string {
+		return []string{"lock", "job", "--once-per", period, "--", "echo", "ran"}
+	}
+	require.Equal(t, "ran\n", run(today, job("0 3 29 2 *")...))
+	require.Empty(t, run(old, job("876000h")...))
+	require.Regexp(t, "job .* ok\n$", run(old, "locks", "job"))
 }
 
 var begunAttempt = regexp.MustCompile(`(?m)^attempt \d+ of .*$`)

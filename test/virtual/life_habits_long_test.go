@@ -248,9 +248,10 @@ func endKeysInTurn(ctx context.Context, l *life, n int) error {
 
 // viewQueues makes a queue with a new name, deletes the older ones, and asks for the view.
 func viewQueues(ctx context.Context, l *life, n int) error {
-	key := fmt.Sprintf("named/%09d/%s", n, keylayout.TaskID(time.Now()))
-	_, err := l.etcd.Txn(ctx).Then(clientv3.OpDelete("named/", clientv3.WithRange(key)),
-		clientv3.OpPut(key, "task")).Commit()
+	name := fmt.Sprintf("named/%09d", n)
+	_, err := l.etcd.Txn(ctx).Then(clientv3.OpDelete("named/", clientv3.WithRange(name)),
+		clientv3.OpPut(keylayout.MarkKey(name), ""),
+		clientv3.OpPut(name+"/"+keylayout.TaskID(time.Now()), "task")).Commit()
 	return errors.Join(err, setTaskAside(ctx, l.cairn, n), checkView(ctx, l.cairn))
 }
 

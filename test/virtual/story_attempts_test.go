@@ -39,7 +39,7 @@ func TestAttemptsCountTheWorkersThatDie(t *testing.T) {
 		task := take()
 		require.Equal(t, []int{5, 1}, []int{task.Attempts, task.Failures})
 		require.NoError(t, task.Done(s.ctx, client.OpPut("failed/1", task.Value)))
-		require.Zero(t, s.count("mails"))
+		require.Zero(t, s.countBesideMark("mails"))
 
 		s.put("mails/"+taskID(1), "poison")
 		require.Equal(t, 1, take().Attempts, "a task that is put back begins again")
@@ -84,7 +84,7 @@ func TestAttemptsLeaveRoomForAllResults(t *testing.T) {
 		require.NoError(t, take().Done(s.ctx, results...))
 		require.NoError(t, take().Done(s.ctx))
 		require.Equal(t, 126, s.count("sent/"))
-		require.Zero(t, s.count("mails"))
+		require.Zero(t, s.countBesideMark("mails"))
 	})
 }
 
@@ -127,6 +127,6 @@ func TestAStopDuringAClaimUsesNoAttempt(t *testing.T) {
 		for _, err := range q.Tasks(ctx) {
 			require.ErrorIs(t, err, context.Canceled)
 		}
-		require.Equal(t, 1, s.count("mails"), "no claim and no attempt")
+		require.Equal(t, 1, s.countBesideMark("mails"), "no claim and no attempt")
 	})
 }

@@ -126,7 +126,7 @@ func TestALostResponseToAClaimOfSeveralTasksKeepsNone(t *testing.T) {
 			require.NoError(t, task.Done(s.ctx))
 		}
 		require.True(t, lost)
-		require.Zero(t, s.count("mails"))
+		require.Zero(t, s.countBesideMark("mails"))
 	})
 }
 
@@ -191,6 +191,6 @@ func TestTasksArePutBackTogetherOrNotAtAll(t *testing.T) {
 			values = append(values, e.Value)
 		}
 		require.ElementsMatch(t, []string{"old", "corrected", "old", "old"}, values)
-		require.Zero(t, s.count("mails."))
+		require.Zero(t, s.countBesideMark("mails."))
 	})
 }

@@ -52,7 +52,7 @@ func TestAListShowsTheWorkerAndTheLastFailure(t *testing.T) {
 		require.NoError(t, take().Release(s.ctx))
 		shows(queue.Paused, "", "unknown", machine)
 		require.NoError(t, take().Done(s.ctx))
-		require.Zero(t, s.count("mails"))
+		require.Zero(t, s.countBesideMark("mails"))
 	})
 }
 
@@ -85,7 +85,7 @@ func TestTheRecordsOfDroppedTasksGoAway(t *testing.T) {
 		for _, err := range q.Tasks(ctx) {
 			require.ErrorIs(t, err, context.DeadlineExceeded)
 		}
-		require.Zero(t, s.count("mails.taken/"))
+		require.Zero(t, s.countBesideMark("mails.taken/"))
 	})
 }
 
@@ -141,6 +141,6 @@ func TestAWorkerKeepsItsLeaseForATaskThatEndsInTheBackground(t *testing.T) {
 		require.Empty(t, result)
 		leave()
 		require.NoError(t, <-result)
-		require.Zero(t, s.count("mails"))
+		require.Zero(t, s.countBesideMark("mails"))
 	})
 }

@@ -68,7 +68,7 @@ func TestAWorkerLeavesForeignKeysAloneAndNamesThemOnce(t *testing.T) {
 		}()
 		require.Equal(t, "third", finish())
 		require.ElementsMatch(t, append(foreign, "mails/order-17"), named)
-		require.Equal(t, len(foreign)+2, s.count("mails"))
+		require.Equal(t, len(foreign)+2, s.countBesideMark("mails"))
 		require.NoError(t, held.Release())
 	})
 }
@@ -164,6 +164,6 @@ func TestRetryGivesATaskAnIDThatWorkersTake(t *testing.T) {
 		finish, leave := s.finishTasks(s.ctx, q)
 		defer leave()
 		require.Equal(t, "set aside by 0.10.0", finish())
-		require.Zero(t, s.count("mails"))
+		require.Zero(t, s.countBesideMark("mails"))
 	})
 }

@@ -37,7 +37,7 @@ func TestAWorkerWaitsWhileItsQueueIsPaused(t *testing.T) {
 		require.False(t, s.changes(operator.Resume))
 		require.True(t, s.changes(operator.Pause))
 		require.False(t, s.changes(operator.Pause))
-		require.Equal(t, 2, s.count("mails"), "the pause is one key")
+		require.Equal(t, 2, s.countBesideMark("mails"), "the pause is one key")
 
 		var txns atomic.Int64
 		q := s.interceptedMails(func(*pb.TxnRequest, *pb.TxnResponse) error {
@@ -97,7 +97,7 @@ func TestAPauseAfterTheSearchStopsTheClaim(t *testing.T) {
 			for _, err := range q.Tasks(ctx) {
 				require.ErrorIs(t, err, context.DeadlineExceeded)
 			}
-			require.Equal(t, 1, s.count("mails.taken/"), "no claim and no attempt")
+			require.Equal(t, 1, s.countBesideMark("mails.taken/"), "no claim and no attempt")
 		})
 	}
 }
@@ -112,6 +112,6 @@ func TestATaskThatIsTakenEndsDuringAPause(t *testing.T) {
 		require.NoError(t, task.Done(s.ctx))
 		require.True(t, s.changes(q.IsPaused))
 		s.changes(q.Resume)
-		require.Zero(t, s.count("mails"))
+		require.Zero(t, s.countBesideMark("mails"))
 	})
 }

@@ -27,6 +27,11 @@ func (s *story) mails(tasks ...string) queue.Queue {
 	return q
 }
 
+// countBesideMark counts the keys with a prefix that covers the mark of the queue, without that.
+func (s *story) countBesideMark(prefix string) int {
+	return s.count(prefix) - s.count(keylayout.MarkKey("mails"))
+}
+
 // queueWorker returns the steps of one loop over the tasks.
 func (s *story) queueWorker(q queue.Queue) (take func() *queue.Task, leave func()) {
 	next, leave := iter.Pull2(q.Tasks(s.ctx))
@@ -57,7 +62,7 @@ func TestAFailedTaskGoesToAnotherWorker(t *testing.T) {
 		require.ErrorIs(t, bad.Release(s.ctx), queue.ErrTaken)
 		require.NoError(t, again.Done(s.ctx))
 		require.NoError(t, good.Done(s.ctx), "the first worker keeps its other task")
-		require.Zero(t, s.count("mails"))
+		require.Zero(t, s.countBesideMark("mails"))
 	})
 }
 
@@ -121,6 +126,6 @@ func TestAFailedTaskStaysDeleted(t *testing.T) {
 		task := take()
 		s.ok(s.k.Delete(s.ctx, "mails/"+task.ID))
 		require.NoError(t, task.Release(s.ctx))
-		s.await("the queue has no keys", func() bool { return s.count("mails") == 0 })
+		s.await("the queue has no keys", func() bool { return s.countBesideMark("mails") == 0 })
 	})
 }

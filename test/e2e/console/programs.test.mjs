@@ -230,6 +230,7 @@ test("a crowd gives short lists, which begin with the problems", async () => {
   await fill(jobs, (i) => [`crowd/job-${i}.last-run`, JSON.stringify({
     version: 1, machine: "vm", started: now, ended: now, result: i === 99 ? "exit status 1" : "ok", holder: `crowd/job-${i}/1` })]);
   const time = Date.now();
+  await fill(1, () => [`crowd/work.taken/queue.taken/attempts/${"0".repeat(19)}`, "{}"]);
   await fill(tasks, (i) => [`crowd/work${i === tasks - 1 ? ".failed" : ""}/${time}${String(i).padStart(6, "0")}`, "x"]);
 
   const page = await open("keys");

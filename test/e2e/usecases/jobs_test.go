@@ -187,7 +187,7 @@ func TestATaskThatFailsTooOften(t *testing.T) {
 	s.runPrinted(regexp.MustCompile("Error.*").FindString(refusal))
 
 	for _, line := range []string{"add mails", "add mails a b", "work mails true", "retry mails",
-		"retry mails 1 --all", "work mails --attempts 0 -- true", "list"} {
+		"retry mails 1 --all", "work mails --attempts 0 -- true", "remove"} {
 		s.fails(128, strings.Fields("queue "+line)...)
 	}
 }

@@ -60,7 +60,7 @@ func checkQueueWork(s *scene) {
 			"sh", "-c", script}
 	}
 	isEmpty := func() bool {
-		return get(s.t, s.admin, "mails", clientv3.WithPrefix()).Count == 0
+		return get(s.t, s.admin, "mails", clientv3.WithPrefix()).Count == 1 // the mark
 	}
 	victim := s.victim(work(victimSeconds)...)
 	victim.says("begun")

@@ -55,7 +55,7 @@ func TestEachCommandTouchesOnlyTheKeysOfItsRole(t *testing.T) {
 	watcher.says("started with 1")
 	s.addAllRoles()
 	want := s.keysOfShop()
-	require.Len(t, want, 11)
+	require.Len(t, want, 12)
 	unchanged := func(command string) { require.Equal(t, want, s.keysOfShop(), command) }
 
 	variables := s.output("run", "--env", "shop", "--", "env")

@@ -27,7 +27,7 @@ func (s *scene) tasksLeft() (tasks []string) {
 	resp, err := s.admin.Get(testtime.Context(s.t), "mails/", clientv3.WithPrefix())
 	require.NoError(s.t, err)
 	for _, kv := range resp.Kvs {
-		tasks = append(tasks, string(kv.Value))
+		tasks = append(tasks, strings.TrimSuffix(string(kv.Value), "\n"))
 	}
 	return tasks
 }

@@ -146,7 +146,6 @@ func addLines(ctx context.Context, a *frame.Session, q queue.Queue) error {
 		}
 		if len(batch) > 0 && adder.added == 0 {
 			if err := adder.declare(ctx); err != nil {
-				adder.noteRest()
 				return err
 			}
 		}
@@ -226,6 +225,9 @@ func (l *lineAdder) commit(
 }
 
 func (l *lineAdder) noteRest() {
+	if l.added == 0 {
+		return
+	}
 	l.Note("No line from line %d on is added. To skip the others next time, use: tail -n +%[1]d",
 		l.nextLine)
 }
