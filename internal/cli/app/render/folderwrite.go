@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,21 +138,27 @@ func (w *folderWrite) removeAbandoned(files []file, locked bool) {
 // only for a moment. It returns the paths that it has not written.
 func (w *folderWrite) write(ctx context.Context, files []file) (failed []string) {
 	stages, errs := make([]*staged, len(files)), make([]error, len(files))
+	group := newSyncGroup(w.root, len(files))
 	var staging errgroup.Group
 	staging.SetLimit(parallelSyncs)
+	folders := map[string]error{}
 	for i, f := range files {
-		errs[i] = w.makeFolder(filepath.Dir(filepath.FromSlash(f.path)))
-		if errs[i] != nil {
+		dir := filepath.Dir(filepath.FromSlash(f.path))
+		if _, tried := folders[dir]; !tried {
+			folders[dir] = w.makeFolder(dir)
+		}
+		if errs[i] = folders[dir]; errs[i] != nil {
 			continue
 		}
 		staging.Go(func() error {
 			if ctx.Err() == nil {
-				stages[i], errs[i] = w.stage(f)
+				stages[i], errs[i] = w.stage(f, group)
 			}
 			return ctx.Err()
 		})
 	}
 	err := staging.Wait()
+	err = cmp.Or(err, group.finish())
 	if err == nil {
 		err = w.recordNew(files, stages)
 	}
@@ -204,14 +211,14 @@ func (w *folderWrite) makeFolder(name string) error {
 }
 
 // stage returns nil if the file is right. A file that exists keeps its mode and its owner.
-func (w *folderWrite) stage(f file) (*staged, error) {
+func (w *folderWrite) stage(f file, group *syncGroup) (*staged, error) {
 	name := filepath.FromSlash(f.path)
 	old, err := inspect(w.root, name)
 	switch {
 	case err != nil:
 		return nil, err
 	case old == nil:
-		return stage(w.root, w.record.tag, name, f.content, private)
+		return stageIn(group, w.root, w.record.tag, name, f.content, private)
 	}
 	want := old.access
 	if w.secret[f.path] {
@@ -220,7 +227,7 @@ func (w *folderWrite) stage(f file) (*staged, error) {
 	if want == old.access && old.has(w.root, name, f.content) {
 		return nil, nil
 	}
-	return stage(w.root, w.record.tag, name, f.content, want)
+	return stageIn(group, w.root, w.record.tag, name, f.content, want)
 }
 
 // recordNew records new files before they appear. After a crash, nothing would delete them else.
@@ -238,11 +245,18 @@ func (w *folderWrite) finish() []error {
 	if err := w.record.save(w.root); err != nil {
 		w.problems = append(w.problems, err)
 	}
+	group := newSyncGroup(w.root, len(w.touched))
 	for dir := range w.touched {
+		if group.joinFolder(w.root, dir) {
+			continue
+		}
 		err := durable.OS.SyncDir(filepath.Join(w.root.Name(), dir))
 		if err != nil && !isGone(err) { // a folder goes with its last file
 			w.problems = append(w.problems, err)
 		}
+	}
+	if err := group.finish(); err != nil {
+		w.problems = append(w.problems, err)
 	}
 	return w.problems
 }

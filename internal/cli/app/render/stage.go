@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/errno"
@@ -104,9 +105,17 @@ type staged struct {
 
 // stage puts the tag into the name of the file, for removeAbandoned.
 func stage(d disk, tag, dest string, content []byte, want access) (*staged, error) {
+	return stageIn(nil, d, tag, dest, content, want)
+}
+
+// stageIn is stage for a file that is synced only when its group is finished.
+func stageIn(
+	group *syncGroup, d disk, tag, dest string, content []byte, want access,
+) (*staged, error) {
 	s := &staged{disk: d, dest: dest, content: content,
 		name: filepath.Join(filepath.Dir(dest), stagePrefix+tag+rand.Text())}
-	f, err := d.OpenFile(s.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, private.mode)
+	// O_NONBLOCK means nothing for a file. Without it, Go sets and clears it, with four calls.
+	f, err := d.OpenFile(s.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL|syscall.O_NONBLOCK, private.mode)
 	if err != nil {
 		return nil, s.withoutName(err)
 	}
@@ -117,7 +126,7 @@ func stage(d disk, tag, dest string, content []byte, want access) (*staged, erro
 	if err == nil {
 		err = checkReaders(s.access, want)
 	}
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err = errors.Join(err, group.join(f), f.Close()); err != nil {
 		s.discard()
 		return nil, s.withoutName(err)
 	}

@@ -21,7 +21,13 @@ func accessOf(info fs.FileInfo) access {
 // setAccess returns what the file has got. It goes on if the process may not set the owner or the
 // group: checkReaders judges that.
 func setAccess(f *os.File, want access) (access, error) {
-	for _, err := range []error{f.Chown(-1, want.gid), f.Chmod(want.mode), f.Chown(want.uid, -1)} {
+	chown := func(uid, gid int) error {
+		if uid == -1 && gid == -1 {
+			return nil
+		}
+		return f.Chown(uid, gid)
+	}
+	for _, err := range []error{chown(-1, want.gid), f.Chmod(want.mode), chown(want.uid, -1)} {
 		if err != nil && !errors.Is(err, fs.ErrPermission) && !errno.IsInvalid(err) {
 			return access{}, err
 		}
