@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/programs/localcopy"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
 	"github.com/cairn-kv/cairn/internal/programs/service"
@@ -134,16 +135,20 @@ func (f *fleet) awaitRollout(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	layers := map[string]roster.Layer{"fleet/": newest.Settings.Stamp.Layers[0]}
-	reader := roster.Reader{Service: "web"}
+	goal := overview.Goal{Newest: map[string]*roster.Stamp{"fleet/": newest.Settings.Stamp},
+		Instances: f.size}
+	view := overview.New()
 	records := source.RecordFollower(f.admin, follow.Prefix(roster.Prefix("web")))
 	for update, err := range records.Updates(ctx) {
 		if err != nil {
 			return err
 		}
-		p := rollout.ProgressOf(source.ReadRecords(&reader, update), layers)
-		if p.Done == f.size || (p.Err != nil && !p.MayPass) {
-			return p.Err
+		view.Apply(update)
+		goal.At = records.Position()
+		for _, s := range view.At(time.Now()).Services {
+			if p := s.Progress(goal); p.Reached || (p.Err != nil && p.Patience == 0) {
+				return p.Err
+			}
 		}
 	}
 	return ctx.Err()

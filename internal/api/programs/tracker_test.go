@@ -87,7 +87,7 @@ func (m *member) putJob(name, result string) {
 }
 
 func (m *member) putInstance(service, address string) {
-	m.put(roster.Prefix(service)+address, roster.Record{State: roster.Healthy}.Encode(), 7)
+	m.put(roster.Prefix(service)+address, roster.Record{Phase: roster.Serving}.Encode(), 7)
 	m.put(roster.Prefix(service)+address+roster.AliveSuffix, "", 8)
 	m.put(service+"/"+address, `{"Addr":"`+address+`"}`, 9)
 }

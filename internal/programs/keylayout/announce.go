@@ -57,6 +57,19 @@ func Announce(layout, name, address string) (a Announcement, err error) {
 	return a, err
 }
 
+// ServicesNamed returns the prefixes that a name of a service has in the layouts of Announce. The
+// first one is the name itself.
+func ServicesNamed(name string) []string {
+	services := []string{name}
+	for _, l := range layouts {
+		service, err := l.serviceOf(name)
+		if l.write != nil && err == nil && !slices.Contains(services, service) {
+			services = append(services, service)
+		}
+	}
+	return services
+}
+
 var (
 	dnsName     = regexp.MustCompile(`^[\w-]+(\.[\w-]+)+\.?$`)
 	traefikName = regexp.MustCompile(`^.+/http/services/[^/@]+$`)

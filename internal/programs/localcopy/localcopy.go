@@ -1,4 +1,4 @@
-// Package localcopy keeps the last good settings of a program in a private file, from which the
+// Package localcopy keeps the stable settings of a program in a private file, from which the
 // program starts while the cluster is down. docs/format/instances.md has the format.
 package localcopy
 
@@ -21,8 +21,10 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/cairn-kv/cairn/internal/base/durable"
+	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/source"
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 const (
@@ -44,25 +46,50 @@ type Owner struct {
 type File struct {
 	Path   string // empty if the user has no state directory
 	Source source.Source
+
+	endpoints []string
+	owner     string // a hash of the rest of the Owner, and of the prefixes
 }
 
 // Copy is the content of a File.
 type Copy struct {
-	Fallbacks rollout.Fallbacks
-	Cluster   uint64
-	Saved     time.Time
+	rollout.Copy
+	Saved time.Time
+	// Noticed is where a reader has first found that the cluster lacks these settings.
+	Noticed follow.Position
+	// partial says that 0.11.0 has written it, which left out some settings.
+	partial bool
+}
+
+// Origin returns what the first reading of the cluster is compared with.
+func (c Copy) Origin() loss.Origin {
+	if c.Settings == nil {
+		return loss.Origin{}
+	}
+	origin := source.OriginOf(c.Settings)
+	origin.Noticed = c.Noticed
+	if c.partial {
+		origin.Whole = nil
+	}
+	return origin
 }
 
 type stored struct {
-	Version  int              `json:"version"`
-	Cluster  uint64           `json:"cluster,string"`
-	Prefixes []string         `json:"prefixes"`
-	Saved    time.Time        `json:"saved"`
-	Settings []storedSettings `json:"settings"`
+	Version   int              `json:"version"`
+	Owner     string           `json:"owner,omitzero"`
+	Endpoints []string         `json:"endpoints,omitzero"`
+	Cluster   uint64           `json:"cluster,string"`
+	History   string           `json:"history,omitzero"`
+	Rollout   string           `json:"rollout,omitzero"`
+	Noticed   follow.Position  `json:"noticed,omitzero"`
+	Prefixes  []string         `json:"prefixes"`
+	Saved     time.Time        `json:"saved"`
+	Settings  []storedSettings `json:"settings"`
 }
 
 type storedSettings struct {
 	Revision int64         `json:"revision"`
+	Change   int64         `json:"change,omitzero"`
 	Good     bool          `json:"good,omitzero"`
 	Keys     [][]storedKey `json:"keys"`
 }
@@ -77,14 +104,19 @@ type storedKey struct {
 
 // Of returns the file of an owner. getenv reads the user's variables.
 func Of(getenv func(string) string, owner Owner, s source.Source) File {
-	f := File{Source: s}
+	f := File{Source: s, endpoints: slices.Sorted(slices.Values(owner.Endpoints))}
+	rest := fmt.Sprintf("%q %q %q", owner.User, owner.Service, s.Prefixes)
+	f.owner = hashOf(rest)
 	if dir := stateDir(getenv); dir != "" {
-		endpoints := slices.Sorted(slices.Values(owner.Endpoints))
-		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", endpoints, owner.User, owner.Service,
-			s.Prefixes))
-		f.Path = filepath.Join(dir, "cairn", "settings", hex.EncodeToString(sum[:16])+".json")
+		name := hashOf(fmt.Sprintf("%q %s", f.endpoints, rest)) + ".json"
+		f.Path = filepath.Join(dir, "cairn", "settings", name)
 	}
 	return f
+}
+
+func hashOf(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:16])
 }
 
 func stateDir(getenv func(string) string) string {
@@ -106,19 +138,48 @@ func stateDir(getenv func(string) string) string {
 	return filepath.Join(home, ".local", "state")
 }
 
-// Load returns a Copy without settings if there is no file.
-func (f File) Load() (Copy, error) {
-	content, err := os.ReadFile(f.Path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return Copy{}, nil
-	} else if err != nil {
-		return Copy{}, err
+// relatives returns the files of the same owner that share an endpoint with this one. So a copy
+// outlasts a change of the members.
+func (f File) relatives() (paths []string) {
+	entries, _ := os.ReadDir(filepath.Dir(f.Path)) // the use of the file itself shows the error
+	for _, e := range entries {
+		path := filepath.Join(filepath.Dir(f.Path), e.Name())
+		if f.Path == "" || path == f.Path || filepath.Ext(path) != ".json" {
+			continue
+		}
+		var other struct {
+			Owner     string
+			Endpoints []string
+		}
+		content, err := os.ReadFile(path)
+		if err == nil && json.Unmarshal(content, &other) == nil && other.Owner == f.owner &&
+			slices.ContainsFunc(other.Endpoints, f.hasEndpoint) {
+			paths = append(paths, path)
+		}
 	}
-	c, err := decode(content, f.Source)
-	if err != nil {
-		return Copy{}, fmt.Errorf("%s %w", f.Path, err)
+	return paths
+}
+
+func (f File) hasEndpoint(endpoint string) bool { return slices.Contains(f.endpoints, endpoint) }
+
+// Load returns the copy that was saved last. It has no settings if there is no file.
+func (f File) Load() (newest Copy, _ error) {
+	for _, path := range append([]string{f.Path}, f.relatives()...) {
+		content, err := os.ReadFile(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
+			return Copy{}, err
+		}
+		c, err := decode(content, f.Source)
+		if err != nil {
+			return Copy{}, fmt.Errorf("%s %w", path, err)
+		}
+		if newest.Settings == nil || c.Saved.After(newest.Saved) {
+			newest = c
+		}
 	}
-	return c, nil
+	return newest, nil
 }
 
 // decode shows no part of the content in an error: it has secrets.
@@ -132,8 +193,7 @@ func decode(content []byte, s source.Source) (Copy, error) {
 		return Copy{}, errors.New("is damaged")
 	}
 
-	c := Copy{Cluster: file.Cluster, Saved: file.Saved}
-	for _, one := range file.Settings {
+	for _, one := range file.Settings { // 0.11.0 has up to three, the best ones first
 		if len(one.Keys) != len(s.Prefixes) {
 			return Copy{}, errors.New("is damaged")
 		}
@@ -142,34 +202,35 @@ func decode(content []byte, s source.Source) (Copy, error) {
 			for _, k := range layer {
 				keys[i] = append(keys[i], &mvccpb.KeyValue{Key: k.Key, Value: k.Value,
 					ModRevision: k.Revision, CreateRevision: k.Created, Lease: k.Lease})
+				one.Revision = max(one.Revision, k.Revision)
 			}
 		}
-		settings := s.Settings(one.Revision, keys)
-		if settings.Refusal != nil { // the rules may be stricter than when it was saved
-			continue
-		}
-		c.Fallbacks.Known = append(c.Fallbacks.Known, settings)
-		if one.Good {
-			c.Fallbacks.Good = settings
+		at := follow.Position{Cluster: file.Cluster, History: file.History, Revision: one.Revision}
+		// The rules may be stricter than when it was saved.
+		if settings := s.Settings(at, one.Change, keys); settings.Refusal == nil {
+			return Copy{Copy: rollout.Copy{Settings: settings, Rollout: file.Rollout},
+				Saved: file.Saved, Noticed: file.Noticed, partial: file.Owner == ""}, nil
 		}
 	}
-	return c, nil
+	return Copy{}, nil
 }
 
-func encode(c Copy, prefixes []string) []byte {
-	file := stored{Version: version, Cluster: c.Cluster, Prefixes: prefixes,
-		Saved: c.Saved.UTC().Truncate(time.Second)}
-	for _, settings := range c.Fallbacks.Known {
-		one := storedSettings{Revision: settings.Stamp.Revision, Good: settings == c.Fallbacks.Good}
-		for _, layer := range settings.Keys {
-			keys := []storedKey{}
-			for _, kv := range layer {
-				keys = append(keys, storedKey{kv.Key, kv.Value, kv.ModRevision,
-					kv.CreateRevision, kv.Lease})
-			}
-			one.Keys = append(one.Keys, keys)
+func (f File) encode(c Copy) []byte {
+	s := c.Settings
+	one := storedSettings{Revision: s.At.Revision, Change: s.Stamp.Change, Good: true}
+	for _, layer := range s.Keys {
+		keys := []storedKey{}
+		for _, kv := range layer {
+			keys = append(keys, storedKey{kv.Key, kv.Value, kv.ModRevision, kv.CreateRevision,
+				kv.Lease})
 		}
-		file.Settings = append(file.Settings, one)
+		one.Keys = append(one.Keys, keys)
+	}
+	file := stored{Version: version, Endpoints: f.endpoints, Cluster: s.At.Cluster,
+		History: s.At.History, Rollout: c.Rollout, Noticed: c.Noticed, Prefixes: f.Source.Prefixes,
+		Saved: c.Saved.UTC().Truncate(time.Second), Settings: []storedSettings{one}}
+	if !c.partial {
+		file.Owner = f.owner
 	}
 	content, _ := json.Marshal(file) // it has only texts, numbers and a time of the clock
 	return append(content, '\n')
@@ -186,7 +247,7 @@ func (f File) Save(c Copy) error {
 		return err
 	}
 	temp := f.Path + "." + rand.Text()
-	if err := durable.Create(temp, encode(c, f.Source.Prefixes)); err != nil {
+	if err := durable.Create(temp, f.encode(c)); err != nil {
 		return err
 	}
 	if err := durable.Rename(durable.OS, temp, f.Path); err != nil {
@@ -206,8 +267,13 @@ func (f File) Save(c Copy) error {
 // Touch keeps the file from being removed as unused.
 func (f File) Touch() error { return os.Chtimes(f.Path, time.Time{}, time.Now()) }
 
-// Remove deletes the file, if there is one, and what an interrupted Save has left.
+// Remove deletes the file, if there is one, its relatives, and what an interrupted Save has left.
 func (f File) Remove() error {
+	for _, path := range f.relatives() {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
 	dir, name := filepath.Split(f.Path)
 	entries, _ := os.ReadDir(dir) // the removal of the file shows the same error
 	for _, e := range entries {

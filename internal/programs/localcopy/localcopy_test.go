@@ -9,8 +9,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/source"
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 var twoPrefixes = source.Source{Prefixes: []string{"app/", "hosts/a/"}}
@@ -27,25 +30,61 @@ func fileIn(dir string, owner Owner, s source.Source) File {
 	}, owner, s)
 }
 
-func TestTheStoredCopyOpens(t *testing.T) {
-	c, err := File{"testdata/copy-1.json", twoPrefixes}.Load()
-	require.NoError(t, err)
-	require.Equal(t, uint64(14841639068965178418), c.Cluster)
-	require.Len(t, c.Fallbacks.Known, 2)
-	require.Equal(t, "\xff\x00green", string(c.Fallbacks.Known[0].Keys[0][0].Value))
-	require.Equal(t, "blue", string(c.Fallbacks.Good.Keys[0][0].Value))
-	require.Equal(t, int64(4), c.Fallbacks.Good.Stamp.Revision)
-	require.Equal(t, string(fixture(t)), string(encode(c, twoPrefixes.Prefixes)))
+func TestTheCopiesOfTheFirstReleaseOpen(t *testing.T) {
+	for _, name := range []string{"copy-1.json", "copy-1-created.json"} {
+		c, err := File{Path: "testdata/" + name, Source: twoPrefixes}.Load()
+		require.NoError(t, err)
+		require.Equal(t, follow.Position{Cluster: 14841639068965178418, Revision: 9}, c.Settings.At)
+		require.Equal(t, "\xff\x00green", string(c.Settings.Keys[0][0].Value))
+		require.Empty(t, c.Rollout)
+		require.Empty(t, c.Origin().Whole, "it lacks the settings with a name of 19 digits")
+	}
+	// Its name is the same, too.
+	f := fileIn("/state", Owner{[]string{"b:1", "a:1"}, "ann", "web"}, twoPrefixes)
+	name := hashOf(`["a:1" "b:1"] "ann" "web" ["app/" "hosts/a/"]`)
+	require.True(t, runtime.GOOS == "windows" || f.Path == "/state/cairn/settings/"+name+".json")
 }
 
-func TestTheCopyKnowsWhenAKeyWasCreated(t *testing.T) {
-	content, err := os.ReadFile("testdata/copy-1-created.json")
+func TestTheStoredCopyOpens(t *testing.T) {
+	f := fileIn(t.TempDir(), Owner{[]string{"a:1", "b:1"}, "ann", "web"}, twoPrefixes)
+	f.Path = "testdata/copy-1.1.json"
+	c, err := f.Load()
 	require.NoError(t, err)
-	c, err := decode(content, twoPrefixes)
-	require.NoError(t, err)
-	kv := c.Fallbacks.Known[0].Keys[0][0]
+	require.Equal(t, follow.Position{Cluster: 7, History: "h2", Revision: 12}, c.Settings.At)
+	require.Equal(t, "K5QXG3DFMF.4", c.Rollout)
+	require.Equal(t, int64(11), c.Settings.Stamp.Change)
+	kv := c.Settings.Keys[0][0]
 	require.Equal(t, [2]int64{2, 7587869213264598020}, [2]int64{kv.CreateRevision, kv.Lease})
-	require.Equal(t, string(content), string(encode(c, twoPrefixes.Prefixes)))
+	content, err := os.ReadFile(f.Path)
+	require.NoError(t, err)
+	require.Equal(t, string(content), string(f.encode(c)))
+}
+
+func TestACopyOutlastsAChangeOfTheMembers(t *testing.T) {
+	dir := t.TempDir()
+	at := func(user string, endpoints ...string) File {
+		return fileIn(dir, Owner{endpoints, user, "web"}, twoPrefixes)
+	}
+	save := func(f File, id string, day int) {
+		settings := twoPrefixes.Settings(follow.Position{Revision: 2}, 0,
+			make([][]*mvccpb.KeyValue, 2))
+		require.NoError(t, f.Save(Copy{Copy: rollout.Copy{Settings: settings, Rollout: id},
+			Saved: time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)}))
+	}
+	loads := func(f File) string {
+		c, err := f.Load()
+		require.NoError(t, err)
+		return c.Rollout
+	}
+	save(at("ann", "a", "b", "c"), "first", 1)
+	require.Equal(t, "first", loads(at("ann", "b", "c", "d")))
+	require.Empty(t, loads(at("ann", "x", "y")), "another cluster")
+	require.Empty(t, loads(at("bob", "b", "c", "d")), "another user")
+
+	save(at("ann", "b", "c", "d"), "second", 2)
+	require.Equal(t, "second", loads(at("ann", "a", "b", "c")), "the newer one counts")
+	require.NoError(t, at("ann", "b", "c", "d").Remove())
+	require.Empty(t, loads(at("ann", "a", "b", "c")), "a refused user keeps no copy")
 }
 
 func TestADamagedOrLaterFileIsNamedWithoutItsContent(t *testing.T) {
@@ -110,19 +149,20 @@ func TestSaveIsPrivateAndRemovesUnusedFiles(t *testing.T) {
 	require.FileExists(t, files["running"].Path)
 	c, err = files["new"].Load()
 	require.NoError(t, err)
-	require.Empty(t, c.Fallbacks.Known)
+	require.Nil(t, c.Settings)
 }
 
 func FuzzWhatIsLoadedIsSavedAgain(f *testing.F) {
 	f.Add(fixture(f))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		c, err := decode(content, twoPrefixes)
-		if year := c.Saved.UTC().Year(); err != nil || year < 0 || year > 9999 {
+		if year := c.Saved.UTC().Year(); err != nil || c.Settings == nil || year < 0 ||
+			year > 9999 {
 			return
 		}
-		saved := encode(c, twoPrefixes.Prefixes)
+		saved := File{Source: twoPrefixes, owner: "ann"}.encode(c)
 		again, err := decode(saved, twoPrefixes)
 		require.NoError(t, err)
-		require.Equal(t, saved, encode(again, twoPrefixes.Prefixes))
+		require.Equal(t, saved, File{Source: twoPrefixes, owner: "ann"}.encode(again))
 	})
 }

@@ -25,7 +25,6 @@ type Key struct {
 	Modified int64
 	Sum      string // of the value, as the cluster has it
 	Instance bool   // of a service, with a lease
-	Leased   bool
 }
 
 // ByName is the order of the keys of an Origin.
@@ -47,8 +46,6 @@ type Origin struct {
 	// Noticed is where Check has first found the present loss. Without the ID of a history, only
 	// this tells a later write from one in the backup. So a reader stores it with the rest.
 	Noticed follow.Position
-
-	TrustsRevision bool // for Vanished
 }
 
 // Group is one range that was read.
@@ -79,8 +76,7 @@ func KeysOf(groups []Group) (keys []Key) {
 	for _, g := range groups {
 		for _, kv := range g.lasting() {
 			keys = append(keys, Key{Name: string(kv.Key), Created: kv.CreateRevision,
-				Modified: kv.ModRevision, Sum: SumOf(kv.Value), Instance: g.isInstance(kv),
-				Leased: kv.Lease != 0})
+				Modified: kv.ModRevision, Sum: SumOf(kv.Value), Instance: g.isInstance(kv)})
 		}
 	}
 	slices.SortStableFunc(keys, ByName)

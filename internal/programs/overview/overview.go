@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 // Key is a key of the store. A View keeps Name, and no part of Value.
@@ -98,6 +99,17 @@ func (v *View) Delete(name string) {
 	v.services.delete(name)
 	v.jobs.delete(name)
 	v.queues.delete(name)
+}
+
+// Apply takes the changes of a follower.
+func (v *View) Apply(update follow.Update) {
+	for _, c := range update.Changes {
+		if c.Kind == follow.Put {
+			v.Put(KeyOf(c.KV))
+		} else {
+			v.Delete(string(c.KV.Key))
+		}
+	}
 }
 
 // Report is a view at one time. Each list is in the order of its names. Later changes of the view

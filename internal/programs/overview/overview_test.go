@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 var noon = time.Date(2027, 1, 5, 12, 0, 0, 0, time.UTC)
@@ -46,7 +47,8 @@ func listedKey(address string, revision int64) Key {
 }
 
 func stamp(revision int64, id string) *roster.Stamp {
-	return &roster.Stamp{Revision: revision, Layers: []roster.Layer{{Prefix: "app/", ID: id}}}
+	return &roster.Stamp{Revision: revision, Change: revision,
+		Layers: []roster.Layer{{Prefix: "app/", ID: id}}}
 }
 
 func TestWhichInstanceIsLost(t *testing.T) {
@@ -59,25 +61,25 @@ func TestWhichInstanceIsLost(t *testing.T) {
 		state  State
 		lost   bool
 	}{
-		{"it serves", record{State: roster.Healthy}, alive, Healthy, fine},
-		{"a deploy", record{State: roster.Starting}, alive, Starting, fine},
-		{"a stop begins", record{State: roster.Stopping}, alive, Stopping, fine},
-		{"a stop", record{State: roster.Ended, Cause: roster.CauseStopped}, dead, Ended, fine},
-		{"a kill after a slow stop", record{State: roster.Stopping}, dead, Ended, fine},
-		{"an exit with 0", record{State: roster.Ended, Cause: roster.CauseEnded + "exit status 0"},
-			dead, Ended, fine},
-		{"its turn", record{State: roster.Healthy, Step: roster.Restarting}, alive, Restarting,
+		{"it serves", record{Phase: roster.Serving}, alive, Healthy, fine},
+		{"a deploy", record{Phase: roster.Starting}, alive, Starting, fine},
+		{"a stop begins", record{Phase: roster.Terminating}, alive, Stopping, fine},
+		{"a stop", record{Phase: roster.Ended, Reason: roster.Stopped}, dead, Ended, fine},
+		{"a kill after a slow stop", record{Phase: roster.Terminating}, dead, Ended, fine},
+		{"an exit with 0", record{Phase: roster.Ended, Reason: roster.Completed}, dead, Ended,
 			fine},
-		{"its try", record{State: roster.Starting, Step: roster.Trying}, alive, Starting, fine},
-		{"a drained machine is shut off", record{State: roster.Drained}, dead, Vanished, fine},
-		{"a later release", record{State: "asleep"}, alive, Unknown, fine},
-		{"bad checks", record{State: roster.Unhealthy}, alive, Unhealthy, lost},
-		{"a crash", record{State: roster.Ended, Cause: "the program has ended: exit status 1"},
-			dead, Ended, lost},
-		{"a start after a crash", record{State: roster.Starting, Crashes: 1}, alive, Starting, lost},
-		{"a kill", record{State: roster.Healthy}, dead, Vanished, lost},
-		{"a kill in its turn", record{State: roster.Starting, Step: roster.Trying}, dead, Vanished,
+		{"its turn", record{Phase: roster.Restarting}, alive, Restarting, fine},
+		{"a drained machine is shut off", record{Phase: roster.Serving, Drained: true}, dead,
+			Vanished, fine},
+		{"a later release", record{Phase: "asleep"}, alive, Unknown, fine},
+		{"bad checks", record{Phase: roster.Unhealthy, Reason: roster.ChecksFailed}, alive,
+			Unhealthy, lost},
+		{"a crash", record{Phase: roster.Ended, Reason: roster.Crashed}, dead, Ended, lost},
+		{"a missing program", record{Phase: roster.Ended, Reason: roster.StartFailed}, dead, Ended,
 			lost},
+		{"a start after a crash", record{Phase: roster.Starting, Reason: roster.Crashed}, alive,
+			Starting, lost},
+		{"a kill", record{Phase: roster.Serving}, dead, Vanished, lost},
 	} {
 		keys := []Key{recordKey("a:1", c.record, 5)}
 		if c.alive {
@@ -91,16 +93,17 @@ func TestWhichInstanceIsLost(t *testing.T) {
 		require.Empty(t, reportOf(append(keys, Key{Name: "web/a:1/drained"})...).Problems, c.why)
 	}
 
-	r := reportOf(Key{Name: roster.Prefix("web") + "a:1", Value: `{"version":2}`, Lease: 1})
+	r := reportOf(Key{Name: roster.Prefix("web") + "a:1", Value: `{"version":3}`, Lease: 1})
 	require.Equal(t, Unknown, r.Services[0].Instances[0].State)
 	require.Empty(t, r.Problems)
 }
 
 func TestASuccessorEndsOneLoss(t *testing.T) {
-	crashed := roster.Record{State: roster.Ended, Cause: roster.CauseEnded + "exit status 1"}
-	healthy := roster.Record{State: roster.Healthy}
+	crashed := roster.Record{Phase: roster.Ended, Reason: roster.Crashed}
+	healthy := roster.Record{Phase: roster.Serving}
 	keys := []Key{recordKey("old:1", healthy, 1), aliveKey("old:1"),
 		recordKey("a:1", crashed, 5), recordKey("b:1", crashed, 6)}
+	keys[2].Created, keys[3].Created = 2, 3 // both have run beside each other
 	require.Equal(t, 2, reportOf(keys...).Services[0].Lost)
 	keys = append(keys, recordKey("new:1", healthy, 7), aliveKey("new:1"))
 	require.Equal(t, 1, reportOf(keys...).Services[0].Lost)
@@ -114,7 +117,7 @@ func TestARecordFitsTheKeyOfEachLayout(t *testing.T) {
 	r := reportOf(
 		Key{"traefik/http/services/web/loadbalancer/servers/a-1/url", "http://a:1", 3, 6, 6},
 		Key{roster.Prefix("traefik/http/services/web") + "a:1",
-			roster.Record{State: roster.Healthy, Machine: "vm"}.Encode(), 1, 7, 7},
+			roster.Record{Phase: roster.Serving, Machine: "vm"}.Encode(), 1, 7, 7},
 		Key{"web/node-1", "b:1", 3, 6, 6}, Key{"config/database", "db:5432", 0, 6, 6})
 	require.Len(t, r.Services, 2)
 	require.Len(t, r.Services[0].Instances, 1)
@@ -125,31 +128,41 @@ func TestARecordFitsTheKeyOfEachLayout(t *testing.T) {
 
 func TestAMarkWithoutAnInstance(t *testing.T) {
 	s := reportOf(Key{Name: "web/a:1/drained"}, Key{Name: "web/a:2/drained"},
-		recordKey("a:1", roster.Record{State: roster.Drained}, 1), aliveKey("a:1")).Services[0]
+		recordKey("a:1", roster.Record{Phase: roster.Serving, Drained: true}, 1),
+		aliveKey("a:1")).Services[0]
 	require.Len(t, s.Instances, 1)
 	require.Equal(t, []Mark{{"web/a:2/drained", "a:2"}}, s.Marks)
 }
 
 func TestAHaltedRollout(t *testing.T) {
-	failure := &roster.Failure{Kind: roster.Failed, Settings: stamp(9, "new"),
-		Changed: []string{"app/"}, Instance: "a:1", Machine: "vm", Cause: "exit status 1"}
-	a := roster.Record{State: roster.Healthy, Runs: stamp(3, "old"), Wants: stamp(9, "new"),
-		Step: roster.Waiting}
+	state := Key{Name: roster.StateKey("web"), Lease: 4, Modified: 10,
+		Value: roster.State{ID: "x", Stable: 5, Target: 9}.Encode()}
+	a := roster.Record{Phase: roster.Serving, Machine: "vm", Rollout: "x", Runs: stamp(3, "old"),
+		Wants: stamp(9, "new")}
 	b := a
-	b.Runs = stamp(5, "old") // it has started later
+	b.Runs = stamp(2, "old") // it has not watched the last change, which was a deletion
 	report := func() *Report {
-		return reportOf(recordKey("a:1", a, 1), aliveKey("a:1"), recordKey("b:1", b, 1),
+		return reportOf(state, recordKey("a:1", a, 11), aliveKey("a:1"), recordKey("b:1", b, 11),
 			aliveKey("b:1"))
 	}
 	require.Empty(t, report().Problems)
+	require.Equal(t, Waiting, report().Services[0].Instances[0].Step)
 
-	a.Step, a.Failure, b.Step, b.Halt = roster.Held, failure, roster.Held, failure
-	r := report()
-	require.Equal(t, []ProblemKind{RolloutHalted}, kindsOf(r))
-	require.Equal(t, &Halt{9, "a:1", "vm", "exit status 1", 2}, r.Services[0].Halt)
-	for _, in := range r.Services[0].Instances {
-		require.Equal(t, [2]int64{3, 9}, [2]int64{in.Settings, in.Wants})
+	for _, reason := range []roster.Reason{roster.Crashed, roster.Refused, roster.KeysLost} {
+		a.Failure = &roster.Failure{Settings: a.Wants, Reason: reason, Cause: "the cause"}
+		r := report()
+		require.Equal(t, []ProblemKind{RolloutHalted}, kindsOf(r))
+		require.Equal(t, &Halt{roster.Halt{Reason: reason, Cause: "the cause", Revision: 9,
+			Prefixes: []string{"app/"}, Instance: "a:1", Machine: "vm",
+			NoTries: reason == roster.KeysLost}, 2}, r.Services[0].Halt)
+		for _, in := range r.Services[0].Instances {
+			require.Equal(t, [2]int64{3, 9}, [2]int64{in.Settings, in.Wants})
+		}
 	}
+
+	require.Empty(t, reportOf(state).Services, "its instances have ended long ago")
+	state.Value = roster.AfterRestore("x", follow.Position{Revision: 9}).Encode()
+	require.Equal(t, []ProblemKind{RolloutHalted}, kindsOf(reportOf(state)))
 }
 
 func jobKey(name string, last *jobrecord.Record, age time.Duration, result string) Key {
@@ -186,8 +199,8 @@ func TestTheProblemsOfAJob(t *testing.T) {
 
 func TestChangesGiveTheResultOfOneRead(t *testing.T) {
 	choices := []Key{listedKey("a:1", 3), {Name: "web/a:1", Value: "a setting"}, aliveKey("a:1"),
-		recordKey("a:1", roster.Record{State: roster.Healthy}, 4), {Name: "web/a:1/drained"},
-		recordKey("a:1", roster.Record{State: roster.Unhealthy}, 2), {"web/x", "a:1", 4, 3, 3},
+		recordKey("a:1", roster.Record{Phase: roster.Serving}, 4), {Name: "web/a:1/drained"},
+		recordKey("a:1", roster.Record{Phase: roster.Unhealthy}, 2), {"web/x", "a:1", 4, 3, 3},
 		jobKey("job", nil, 0, ""), {Name: "job.last-run", Value: "a setting"},
 		{Name: "job/a", Lease: 0xa}, {Name: "job/a"}}
 	random, v, present := rand.New(rand.NewPCG(1, 2)), New(), map[string]Key{}
@@ -231,7 +244,7 @@ func BenchmarkServicesAndJobs(b *testing.B) {
 		var keys []Key
 		for i := range 5 * jobs {
 			address := fmt.Sprint("a:", i+1)
-			r := roster.Record{State: roster.Healthy, Runs: stamp(3, "a"), Wants: stamp(3, "a")}
+			r := roster.Record{Phase: roster.Serving, Runs: stamp(3, "a"), Wants: stamp(3, "a")}
 			keys = append(keys, recordKey(address, r, 1), aliveKey(address), listedKey(address, 2))
 		}
 		for i := range jobs {

@@ -18,7 +18,7 @@ func TestARecordAddsNoAdviceOfItsOwn(t *testing.T) {
 	job := jobrecord.Next(nil, machine, "job/a", noon.Add(-9*time.Hour), time.Hour)
 	job.Result = jobrecord.OK
 	r := reportOf(Key{Name: "job.last-run", Value: job.Encode()},
-		recordKey("a:1 and the key db", roster.Record{State: roster.Healthy, Machine: machine}, 1))
+		recordKey("a:1 and the key db", roster.Record{Phase: roster.Serving, Machine: machine}, 1))
 	require.Equal(t, `Look at its log on "`+machine+`". If it is gone for good, delete the key `+
 		`".cairn/instances/web/a:1 and the key db".`, r.Problems[0].Advice)
 	require.Equal(t, `Check its scheduler on "`+machine+`". If the job is retired, delete the key `+
@@ -50,23 +50,4 @@ func TestAJobHasItsLastSuccess(t *testing.T) {
 	require.Equal(t, noon.Add(time.Second), r.Jobs[0].LastSuccess)
 	require.Equal(t, good.Ended, r.Jobs[1].LastSuccess)
 	require.Contains(t, r.Problems[0].Text, "Its last success was at 2027-01-05T11:59:00Z.")
-}
-
-func TestWhichFailureHaltsARollout(t *testing.T) {
-	failure := roster.Failure{Kind: roster.Failed, Settings: stamp(9, "new"),
-		Changed: []string{"app/"}}
-	excused := failure
-	excused.Excused = true
-	halts := func(r roster.Record, keys ...Key) bool {
-		return reportOf(append(keys, recordKey("a:1", r, 1))...).Services[0].Halt != nil
-	}
-	unhealthy := func(f *roster.Failure, wants string) roster.Record {
-		return roster.Record{State: roster.Unhealthy, Failure: f, Wants: stamp(9, wants)}
-	}
-	alive := aliveKey("a:1")
-	require.True(t, halts(unhealthy(&failure, "new"), alive))
-	require.False(t, halts(unhealthy(&excused, "new"), alive), "it did not serve before")
-	require.False(t, halts(unhealthy(&failure, "corrected"), alive))
-	require.False(t, halts(roster.Record{State: roster.Healthy, Step: roster.Held, Halt: &failure}),
-		"an instance that has gone does not learn of a correction")
 }

@@ -7,9 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 // Service has all that is known under one name.
@@ -21,7 +24,9 @@ type Service struct {
 	// Marks are the drain marks that fit no running instance. But the keys do not tell of a drained
 	// instance without a record: only the members know that it watches its mark. See PutMark.
 	Marks []Mark `json:"marks,omitempty"`
-	Halt  *Halt  `json:"halt,omitempty"` // nil unless a rollout has halted
+	// Rollout is nil unless its instances have --watch, and Halt unless that has halted.
+	Rollout *Rollout `json:"rollout,omitempty"`
+	Halt    *Halt    `json:"halt,omitempty"`
 }
 
 // Mark is a key that drains an address.
@@ -30,13 +35,32 @@ type Mark struct {
 	Address string `json:"address"`
 }
 
+// Rollout says which settings are final.
+type Rollout struct {
+	Stable int64 `json:"stable_revision"` // 0 until the first rollout has ended, and after a restore
+	Target int64 `json:"target_revision"`
+
+	state roster.State
+}
+
 // Halt is the failure that keeps instances from the newest settings.
 type Halt struct {
-	Revision int64  `json:"revision"` // of the settings that have failed
-	Instance string `json:"instance"` // the address at which they have
-	Machine  string `json:"machine"`
-	Cause    string `json:"cause"`
-	Held     int    `json:"held"` // instances
+	roster.Halt
+	Held int `json:"held"` // instances
+}
+
+// Advice says what ends the halt. retry is the way to retry a rollout, such as a command.
+func (h *Halt) Advice(retry string) string {
+	switch h.Reason {
+	case roster.Restored:
+		return "Write the settings again, or take them as they are: " + retry
+	case roster.KeysLost:
+		return "This also confirms them, for the whole service: " + retry
+	case roster.Unreadable:
+		return "Use the release of its instances, or delete the key that ends with /" +
+			roster.StateName + "."
+	}
+	return "Correct the settings, or undo the change. If the cause was elsewhere: " + retry
 }
 
 // Problems returns InstancesLost and RolloutHalted, if they apply.
@@ -53,11 +77,10 @@ func (s *Service) Problems() (problems []Problem) {
 				"delete the key " + Word(roster.Prefix(s.Name)+in.Address) + "."})
 	}
 	if h := s.Halt; h != nil {
-		problems = append(problems, Problem{Kind: RolloutHalted, Name: s.Name, Count: h.Held,
-			Text: words.Shown(fmt.Sprintf("The rollout of %s has halted: the settings of revision "+
-				"%d have failed at %s on %s: %s.", s.Name, h.Revision, h.Instance, h.Machine,
-				h.Cause)),
-			Advice: "Correct the settings, or undo the change."})
+		problems = append(problems, Problem{Kind: RolloutHalted, Name: s.Name,
+			Count:  max(1, h.Held),
+			Text:   "The rollout of " + words.Shown(s.Name) + " has halted: " + h.Error() + ".",
+			Advice: h.Advice("retry the rollout.")})
 	}
 	return problems
 }
@@ -78,24 +101,15 @@ type mark struct {
 	isObeyed bool
 }
 
-type record struct {
-	roster.Entry // without Alive
-	service      string
-	created      int64
-	modified     int64
-}
-
-// services has its maps by key.
+// services has its listings and marks by key, and its records by service.
 type services struct {
 	listings map[string]listing
 	marks    map[string]mark
-	records  map[string]*record
-	alive    map[string]struct{}
+	records  map[string]*roster.Reader
 }
 
 func newServices() services {
-	return services{map[string]listing{}, map[string]mark{}, map[string]*record{},
-		map[string]struct{}{}}
+	return services{map[string]listing{}, map[string]mark{}, map[string]*roster.Reader{}}
 }
 
 // PutListed is Put for the key of an instance that a member has recognised already.
@@ -118,6 +132,26 @@ func (s *services) putListed(key, service, address string, created int64) {
 	s.listings[key] = listing{place{service, strings.Clone(address)}, created}
 }
 
+// InstanceOf returns the instance that a key lists, if it is one.
+func InstanceOf(k Key) (keylayout.Instance, bool) {
+	return instanceOf(k, keylayout.RoleOf(k.Name, k.Value, k.Lease))
+}
+
+func instanceOf(k Key, role keylayout.Role) (keylayout.Instance, bool) {
+	// A setting with a lease may be HOST:PORT.
+	if role != keylayout.RoleInstance && (role != keylayout.RoleSetting || k.Lease == 0) {
+		return keylayout.Instance{}, false
+	}
+	return keylayout.InstanceOf(k.Name, k.Value, k.Lease)
+}
+
+// IsOfService reports whether a key is a record, a drain mark or an instance.
+func IsOfService(k Key) bool {
+	role := keylayout.RoleOf(k.Name, k.Value, k.Lease)
+	_, isInstance := instanceOf(k, role)
+	return isInstance || role == keylayout.RoleRecord || role == keylayout.RoleMark
+}
+
 func (s *services) put(k Key, role keylayout.Role) {
 	switch role {
 	case keylayout.RoleRecord:
@@ -125,35 +159,35 @@ func (s *services) put(k Key, role keylayout.Role) {
 	case keylayout.RoleMark:
 		service, address, _ := keylayout.DrainedOf(k.Name)
 		s.marks[k.Name] = mark{place: place{service, address}}
-	case keylayout.RoleInstance, keylayout.RoleSetting:
-		if role == keylayout.RoleSetting && k.Lease == 0 { // with one, it may be HOST:PORT
-			return
-		}
-		if in, ok := keylayout.InstanceOf(k.Name, k.Value, k.Lease); ok {
+	default:
+		if in, ok := instanceOf(k, role); ok {
 			s.putListed(k.Name, in.Service, in.Addresses[0], k.Created)
 		}
 	}
 }
 
 func (s *services) putRecord(k Key) {
-	service, address, isAlive, ok := roster.ParseKey(k.Name)
-	switch {
-	case !ok:
-	case isAlive:
-		s.alive[k.Name] = struct{}{}
-	default:
-		r := &record{service: service, created: k.Created, modified: k.Modified}
-		r.Address = address
-		r.Record, r.Unreadable = roster.Decode([]byte(k.Value))
-		s.records[k.Name] = r
+	service, _, _, ok := roster.ParseKey(k.Name)
+	if !ok {
+		return
 	}
+	if s.records[service] == nil {
+		s.records[service] = &roster.Reader{Service: service}
+	}
+	s.records[service].Put(&mvccpb.KeyValue{Key: []byte(k.Name), Value: []byte(k.Value),
+		Lease: k.Lease, CreateRevision: k.Created, ModRevision: k.Modified})
 }
 
 func (s *services) delete(key string) {
 	delete(s.listings, key)
 	delete(s.marks, key)
-	delete(s.records, key)
-	delete(s.alive, key)
+	service, _, _, _ := roster.ParseKey(key)
+	if records := s.records[service]; records != nil {
+		records.Delete(key)
+		if records.IsEmpty() {
+			delete(s.records, service)
+		}
+	}
 }
 
 // facts has the keys of one place.
@@ -162,11 +196,11 @@ type facts struct {
 	listedAt int64
 	mark     string
 	isObeyed bool
-	record   *record // a copy, with Alive
+	record   *roster.Entry
 }
 
 func (s *services) list() []Service {
-	byName := map[string]map[string]*facts{}
+	byName, states := map[string]map[string]*facts{}, map[string]roster.State{}
 	at := func(p place) *facts {
 		if byName[p.service] == nil {
 			byName[p.service] = map[string]*facts{}
@@ -187,27 +221,31 @@ func (s *services) list() []Service {
 		f := at(m.place)
 		f.mark, f.isObeyed = key, m.isObeyed
 	}
-	for key, stored := range s.records {
-		r := *stored
-		_, r.Alive = s.alive[key+roster.AliveSuffix]
-		at(place{r.service, r.Address}).record = &r
+	for name, records := range s.records {
+		r := records.Roster(follow.Position{})
+		for _, e := range r.Entries {
+			at(place{name, e.Address}).record = e
+		}
+		states[name] = r.Observe()
+		if states[name].Halt != nil && byName[name] == nil { // it would hold the next start
+			byName[name] = map[string]*facts{}
+		}
 	}
 
 	list := make([]Service, 0, len(byName))
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		list = append(list, serviceOf(name, byName[name]))
+		list = append(list, serviceOf(name, byName[name], states[name]))
 	}
 	return list
 }
 
-func serviceOf(name string, places map[string]*facts) Service {
+func serviceOf(name string, places map[string]*facts, state roster.State) Service {
 	s := Service{Name: name, Instances: make([]Instance, 0, len(places))}
-	var records []*record // beside the instances; nil for one without
 	for _, address := range slices.Sorted(maps.Keys(places)) {
 		f := places[address]
 		r, isListed := f.record, f.key != ""
 		runs := r != nil && r.Live()
-		if r != nil && !runs && (f.listedAt > r.modified || f.isObeyed) {
+		if r != nil && !runs && (f.listedAt > r.Modified || f.isObeyed) {
 			r = nil // another program has the address now
 		}
 		if f.mark != "" && !isListed && !runs && !f.isObeyed {
@@ -220,16 +258,21 @@ func serviceOf(name string, places map[string]*facts) Service {
 		in := Instance{Address: address, Listed: isListed, Key: f.key, Mark: f.mark,
 			State: Registered}
 		if r != nil {
-			in.describe(&r.Entry)
-			s.noteHalt(&r.Entry)
+			in.describe(r, state)
 		} else if !isListed {
 			in.State = Drained
 		}
-		s.Instances, records = append(s.Instances, in), append(records, r)
+		s.Instances = append(s.Instances, in)
 	}
 
-	setRevisions(s.Instances, records)
-	excuseReplaced(s.Instances, records)
+	if state.ID != "" {
+		s.Rollout = &Rollout{Stable: state.Stable, Target: state.Target, state: state}
+	}
+	if state.Halt != nil {
+		s.Halt = &Halt{Halt: *state.Halt}
+	}
+	setRevisions(s.Instances)
+	s.Instances = withoutReplaced(s.Instances)
 	for _, in := range s.Instances {
 		if in.Listed {
 			s.Listed++
@@ -237,82 +280,9 @@ func serviceOf(name string, places map[string]*facts) Service {
 		if in.Lost {
 			s.Lost++
 		}
+		if in.Step == Held {
+			s.Halt.Held++
+		}
 	}
 	return s
-}
-
-// noteHalt takes the word of the instances: each one judges the rollout with the newest settings,
-// which the view does not have.
-func (s *Service) noteHalt(e *roster.Entry) {
-	var f *roster.Failure
-	switch {
-	case !e.Live():
-	case e.Step == roster.Held:
-		f = cmp.Or(e.Halt, e.Failure)
-	case e.State == roster.Unhealthy && e.Failure != nil && !e.Failure.Excused &&
-		e.Failure.Concerns(e.Wants): // the old settings have not helped
-		f = e.Failure
-	}
-	if f == nil {
-		return
-	}
-	if s.Halt == nil {
-		s.Halt = &Halt{Revision: f.Settings.Revision, Instance: f.Instance, Machine: f.Machine,
-			Cause: f.Cause}
-	}
-	s.Halt.Held++
-}
-
-// setRevisions gives equal settings their lowest revision. A stamp has that of a read, so two
-// instances that have started one after the other would seem to differ.
-func setRevisions(instances []Instance, records []*record) {
-	ids := make([][2]string, len(records))
-	lowest := map[string]int64{}
-	for i, r := range records {
-		if r == nil {
-			continue
-		}
-		for j, stamp := range []*roster.Stamp{r.Runs, r.Wants} {
-			if stamp == nil || len(stamp.Layers) == 0 {
-				continue
-			}
-			var id strings.Builder
-			for _, l := range stamp.Layers {
-				id.WriteString(l.Prefix + "\x00" + l.ID + "\x00")
-			}
-			ids[i][j] = id.String()
-			lowest[ids[i][j]] = min(stamp.Revision, cmp.Or(lowest[ids[i][j]], stamp.Revision))
-		}
-	}
-	for i, id := range ids {
-		instances[i].Settings = lowest[id[0]]
-		if id[1] != id[0] && records[i].Live() {
-			instances[i].Wants = lowest[id[1]]
-		}
-	}
-}
-
-// excuseReplaced takes each healthy instance that has come after a crash for the successor of one.
-// Containers come back with another address. One that has vanished stays lost: no key tells when it
-// did, so each instance that has started after it would excuse it.
-func excuseReplaced(instances []Instance, records []*record) {
-	var crashed []int
-	var arrivals []int64
-	for i, in := range instances {
-		switch {
-		case in.Lost && records[i].State == roster.Ended:
-			crashed = append(crashed, i)
-		case in.State == Healthy:
-			arrivals = append(arrivals, records[i].created)
-		}
-	}
-	slices.SortStableFunc(crashed, func(a, b int) int {
-		return cmp.Compare(records[a].modified, records[b].modified)
-	})
-	slices.Sort(arrivals)
-	for _, arrival := range arrivals {
-		if len(crashed) > 0 && arrival > records[crashed[0]].modified {
-			instances[crashed[0]].Lost, crashed = false, crashed[1:]
-		}
-	}
 }

@@ -13,20 +13,24 @@ type (
 
 	// SettingsRead has the newest settings.
 	SettingsRead struct{ Settings *Settings }
-	// RosterRead has the records of the service.
+	// RosterRead has the state and the records of the service.
 	RosterRead struct {
 		Roster  *roster.Roster
 		Address string // of this instance
-		// Listed says that the roster does not follow from the last one, as after a restore.
-		Listed bool
 	}
 	// RosterDenied says why the instance cannot read the records, until a person helps.
 	RosterDenied struct{ Err error }
+	// Disconnected says that the next settings and the next roster may not follow from the last
+	// ones, as after a restore. No earlier call is answered after it.
+	Disconnected struct{}
 	// LeaseLost says that nobody renews a lease of the instance's record any more.
 	LeaseLost struct{}
-	// Recalled answers Recall, with nil for the settings that the cluster does not have any more.
-	Recalled struct{ Settings []*Settings }
-	// Written answers Write. Revision is 0 if a claim was too late, and after an error.
+	// Recalled answers Recall. Settings is nil if the cluster does not have them any more.
+	Recalled struct {
+		Revision int64
+		Settings *Settings
+	}
+	// Written answers Write. Revision is 0 if the write was too late, and after an error.
 	Written struct {
 		Revision int64
 		Err      error
@@ -39,7 +43,9 @@ type (
 	ProgramLeaving struct{}
 	// ProgramEnded says that all processes of the program have ended.
 	ProgramEnded struct {
-		Failure string // such as "exit status 7"; empty for the code 0
+		Failure    string // such as "exit status 7"; empty for the code 0
+		Crashed    bool   // it has failed by itself, whatever stop came with it
+		NotStarted bool
 	}
 
 	// Registered has the result of an attempt to list the instance, between Announce and Withdraw.
@@ -67,19 +73,21 @@ type (
 	// Write puts the record of the instance. Only one is under way at a time.
 	Write struct {
 		Record roster.Record
-		// Revive also puts the key that shows that the instance is alive.
-		Revive bool
-		// Claim makes it the claim of the turn. Then the write happens only if no record was
-		// written after this revision, and if Record.Wants are still the newest settings.
-		Claim int64
+		Revive bool // also put the key that shows that the instance is alive
+		// Seen, if it is set, lets the write happen only if the state is still that of this roster.
+		Seen *roster.Roster
+		// State, if it is set, is put too. Then no record may be newer than Seen either.
+		State *roster.State
 	}
-	// Recall reads earlier settings from the history of the cluster.
+	// Recall reads the settings of a revision from the history. It tries until it has an answer.
 	Recall struct {
-		Stamps []*roster.Stamp
-		Newest *Settings // has the layers that have not changed since
+		Revision int64
+		Newest   *Settings
 	}
+	// Confirm makes the driver take the keys as they are: a person has accepted their loss.
+	Confirm struct{}
 	// Save replaces the local copy.
-	Save struct{ Fallbacks Fallbacks }
+	Save struct{ Copy Copy }
 
 	// Say tells the user what happens.
 	Say struct{ Text string }
@@ -96,6 +104,7 @@ func (Announce) action() {}
 func (Withdraw) action() {}
 func (Write) action()    {}
 func (Recall) action()   {}
+func (Confirm) action()  {}
 func (Save) action()     {}
 func (Say) action()      {}
 func (Exit) action()     {}

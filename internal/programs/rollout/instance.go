@@ -15,10 +15,10 @@ type Config struct {
 	// ShutdownDelay is the time that callers get to notice that the instance has left.
 	ShutdownDelay time.Duration
 
-	// Newest are the settings in the cluster. They are nil for an instance without settings, and if
-	// the cluster is down. Then an instance that follows them needs a Copy.
-	Newest *Settings
-	Copy   Fallbacks
+	// Offline says that the cluster is down. Then an instance that follows settings needs a Copy.
+	Offline bool
+	Newest  *Settings // nil for an instance without settings, and if it is Offline
+	Copy    Copy
 
 	Machine string
 	Process string // differs from that of each other process
@@ -31,102 +31,53 @@ type Instance struct {
 	wakeAt  time.Time
 	actions []Action
 
-	beginning
-	stopAsked  bool
-	leftProven bool // its program was proven and healthy at that time
-	exited     bool
+	phase     roster.Phase
+	since     time.Time
+	reason    roster.Reason // as in its record
+	cause     string
+	stopAsked bool
+	chosen    bool      // a Pending instance has the settings of its next start
+	choice    *Settings // these; nil for a program without any
 
-	newest    *Settings
-	quietAt   time.Time // the writes of a script have ended
-	fallbacks Fallbacks
-	unsaved   bool
-	founder   bool // no instance knows good settings yet
-
-	program   program
-	sick      bool          // a program was unhealthy or has failed, and none was healthy since
-	cause     string        // of that, or of a slow start
-	startTook time.Duration // until the last program was healthy
-	anyPassed bool          // one of the programs of this process was proven
-
-	restart  restart
-	turn     roster.Step // Restarting, Trying, Returning or none
-	queued   roster.Step // Waiting, Held or none
-	halt     *roster.Failure
-	toldWait string
-	excused  bool
-	failures int             // of programs in a row
-	crashes  int             // of earlier processes in a row
-	deaths   int             // of earlier processes with the newest settings
-	repeats  int             // of the same values, after a halt
-	failure  *roster.Failure // of this instance with the newest settings
-	doubted  bool            // the last good settings have failed right after them
-
+	known   known
+	course  course
+	program program
+	trial   trial
 	listing listing
 	store   store
-}
-
-type programState int
-
-const (
-	absent programState = iota
-	running
-	leaving  // its first process has ended by itself
-	stopping // it was told to end
-	ended
-)
-
-// program is one run of the program.
-type program struct {
-	state    programState
-	settings *Settings
-	health
-	lastCheck  error
-	wasHealthy bool
-	passed     bool // it has had enough good checks in a row
-	result     string
-
-	startedAt time.Time
-	passedAt  time.Time
-	sickAt    time.Time
-}
-
-// restart is the decision to start another program. It is zero while there is none.
-type restart struct {
-	settings *Settings
-	notUntil time.Time
-	// optional says that the old program works. It stays if a reason against the restart comes up.
-	optional bool
+	leader  leader
+	told    string // the last news of the rollout
 }
 
 // New returns an instance whose program has not started.
 func New(cfg Config) *Instance {
-	in := &Instance{cfg: cfg, newest: cfg.Newest}
-	in.listing.listed = !cfg.Service
+	in := &Instance{cfg: cfg, phase: roster.Pending, known: newKnown(cfg)}
+	in.store.failed = cfg.Offline
 	return in
 }
 
 // Step takes an event, and returns what to do, in this order.
 func (in *Instance) Step(now time.Time, e Event) []Action {
-	if in.exited {
+	if in.phase == roster.Ended {
 		return nil
 	}
 	in.now, in.wakeAt, in.actions = now, time.Time{}, nil
+	if in.since.IsZero() {
+		in.since = now
+	}
 
 	e.happen(in)
-	in.begin()
-	if in.cfg.Follows && in.program.state != absent && !in.stopAsked {
-		in.judge()
-		in.considerChange()
-	} else if !in.cfg.Follows {
-		in.judgeStart()
+	for in.phase != roster.Ended {
+		in.setCourse()
+		in.judgeTurn()
+		in.steer()
+		next := nextPhase(in.phase, in.facts())
+		if next == in.phase {
+			in.publish()
+			break
+		}
+		in.enter(next)
 	}
-	in.steer()
-
-	if in.unsaved && in.cfg.Follows {
-		in.unsaved = false
-		in.do(Save{in.fallbacks})
-	}
-	in.publish()
 	return in.actions
 }
 
@@ -149,9 +100,14 @@ func (in *Instance) do(a Action) { in.actions = append(in.actions, a) }
 
 func (in *Instance) say(format string, args ...any) { in.do(Say{fmt.Sprintf(format, args...)}) }
 
+// tell says a state that lasts only once.
+func (in *Instance) tell(told *string, news string) {
+	if news != *told && news != "" {
+		in.say("%s", news)
+	}
+	*told = news
+}
+
 func (Tick) happen(*Instance) {}
 
-func (StopAsked) happen(in *Instance) {
-	in.leftProven = in.program.passed && in.program.healthy
-	in.stopAsked, in.restart, in.turn, in.queued = true, restart{}, "", ""
-}
+func (StopAsked) happen(in *Instance) { in.stopAsked = true }

@@ -1,4 +1,4 @@
-package rollout
+package rollout_test
 
 import (
 	"errors"
@@ -8,40 +8,72 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	. "github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
 )
 
 // lone drives one instance by hand, for the kinds of instances that the simulation does not have.
 type lone struct {
 	*Instance
-	w       *world // only for its settings and its time
+	w       *world
+	n       *node // only for its calls
+	denial  error // of each write
 	actions []Action
+	done    int
 }
 
-const loneAddress = "10.0.0.1:80"
-
-func newLone(cfg Config) *lone {
-	l := &lone{w: newWorld(0)}
-	cfg.Newest = l.settings()
+func newLone(w *world, cfg Config) *lone {
+	l := &lone{w: w, n: &node{w: w, address: "lone:80", prefixes: []string{shared}}}
+	if cfg.Newest == nil {
+		cfg.Newest = l.n.read()
+	}
+	w.values++
+	cfg.Machine, cfg.Process = "lone", string(rune('a'+w.values))
 	l.Instance = New(cfg)
 	l.step(Tick{})
 	return l
 }
 
-func (l *lone) settings() *Settings { return l.w.settingsOf([]string{shared}, l.w.revision) }
+// connected returns an instance of a service that has read the records.
+func connected(w *world, cfg Config) *lone {
+	cfg.Service = true
+	l := newLone(w, cfg)
+	l.readRoster()
+	return l
+}
 
-func (l *lone) step(e Event) { l.actions = append(l.actions, l.Step(l.w.now, e)...) }
+func (l *lone) readRoster() { l.step(RosterRead{Roster: l.w.roster(), Address: l.n.address}) }
+
+func (l *lone) step(e Event) {
+	l.actions = append(l.actions, l.Step(l.w.now, e)...)
+	for l.done < len(l.actions) {
+		l.done++
+		switch a := l.actions[l.done-1].(type) {
+		case Write:
+			if l.denial != nil {
+				l.step(Written{Err: l.denial, Denied: true})
+				continue
+			}
+			l.step(l.n.write(a))
+			l.readRoster()
+		case Withdraw:
+			l.step(Withdrawn{})
+		case Exit:
+			l.n.exit(a)
+		}
+	}
+}
 
 func (l *lone) checkFor(d time.Duration, result error) {
 	for range d / time.Second {
 		l.w.now = l.w.now.Add(time.Second)
-		l.step(Checked{result})
+		l.step(Checked{Err: result})
 	}
 }
 
-func (l *lone) change() {
-	l.w.put(shared, good)
-	l.step(SettingsRead{l.settings()})
+func (l *lone) change(kind string) {
+	l.w.put(shared, kind)
+	l.step(SettingsRead{Settings: l.n.read()})
 	l.checkFor(time.Second, nil)
 }
 
@@ -54,115 +86,134 @@ func (l *lone) said(text string) (times int) {
 	return times
 }
 
-// progress is that of a service which also has a healthy instance.
-func (l *lone) progress() Progress {
-	newest := l.settings().Stamp
-	healthy := roster.Record{State: roster.Healthy, Runs: newest, Wants: newest}
-	return ProgressOf(roster.New(1, []*roster.Entry{
-		{Address: loneAddress, Alive: true, Record: l.record()},
-		{Address: "10.0.0.2:80", Alive: true, Record: healthy},
-	}), map[string]roster.Layer{shared: newest.Layers[0]})
+func (l *lone) started() (values []string) {
+	for _, a := range l.actions {
+		if start, ok := a.(Start); ok {
+			values = append(values, start.Settings.Effect)
+		}
+	}
+	return values
 }
 
-func TestAnInstanceWithoutWatchThatNeverGetsHealthyHoldsNobodyUp(t *testing.T) {
-	l := newLone(Config{Service: true})
-	l.checkFor(time.Minute, errors.New("no response"))
-	require.False(t, l.progress().Complete(), "it may be slow")
-	require.Equal(t, loneAddress, l.progress().Awaited.Address)
+func (l *lone) last() Action { return l.actions[len(l.actions)-1] }
 
-	l.checkFor(unknownStartTimeout, errors.New("no response"))
-	require.True(t, l.progress().Complete())
-	require.Equal(t, "no response", l.progress().Sick[0].Cause)
+func TestAnInstanceWithoutWatchThatNeverGetsHealthyIsLost(t *testing.T) {
+	w := newWorld(0)
+	l := connected(w, Config{})
+	l.checkFor(time.Minute, errors.New("no response"))
+	require.NoError(t, w.progress(0).Err, "it may be slow")
+	require.Equal(t, "no response", w.progress(0).Awaited.Cause)
+
+	l.checkFor(2*time.Minute, errors.New("no response"))
+	require.ErrorContains(t, w.progress(0).Err, "was not healthy after 2m0s: no response")
 
 	l.checkFor(time.Second, nil)
-	require.Equal(t, 2, l.progress().Done)
+	require.False(t, w.progress(0).Reached, "one check proves little")
+	l.checkFor(3*time.Second, nil)
+	require.True(t, w.progress(0).Reached)
 }
 
 func TestAnInstanceWithoutWatchEndsTheWaitForAChange(t *testing.T) {
-	l := newLone(Config{Service: true})
-	l.checkFor(time.Second, nil)
-	l.w.put(shared, good)
-	require.ErrorContains(t, l.progress().Err, "runs without --watch")
+	w := newWorld(0)
+	connected(w, Config{}).checkFor(time.Second, nil)
+	w.put(shared, good)
+	require.ErrorContains(t, w.progress(0).Err, "runs without --watch")
 }
 
 func TestEachChangeNamesTheMissingPermission(t *testing.T) {
 	denial := errors.New("the user needs a permission")
-	for name, events := range map[string][]Event{
-		"to read": {RosterDenied{denial}},
-		"to write": {RosterRead{Roster: roster.New(1, nil), Address: loneAddress},
-			Recalled{make([]*Settings, 1)}, Written{Err: denial, Denied: true}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			l := newLone(Config{Service: true, Follows: true})
-			for _, e := range events {
-				l.step(e)
-			}
-			l.checkFor(10*time.Second, nil)
-			l.step(Registered{})
-			for changes := 1; changes <= 2; changes++ {
-				l.change()
-				l.checkFor(time.Minute, nil)
-				require.Equal(t, changes, l.said(denial.Error()))
-			}
-			require.NotContains(t, l.actions, Stop{})
-		})
+	for _, mayRead := range []bool{false, true} {
+		l := newLone(newWorld(0), Config{Service: true, Follows: true})
+		l.denial = denial
+		if mayRead {
+			l.readRoster()
+		} else {
+			l.step(RosterDenied{Err: denial})
+		}
+		l.checkFor(10*time.Second, nil)
+		for changes := 1; changes <= 2; changes++ {
+			l.change(good)
+			l.checkFor(time.Minute, nil)
+			require.Equal(t, changes, l.said(denial.Error()))
+		}
+		require.Equal(t, []string{"good #1"}, l.started())
+		require.NotContains(t, l.actions, Stop{})
 	}
 }
 
 func TestAProgramThatHasDoneItsWorkDoesNotGoBack(t *testing.T) {
-	l := newLone(Config{Follows: true})
+	l := newLone(newWorld(0), Config{Follows: true})
 	l.checkFor(10*time.Second, nil)
-	l.change()
-	l.step(ProgramEnded{"signal: terminated"})
-	l.checkFor(10*time.Second, nil)
+	l.change(good)
+	l.step(ProgramEnded{Failure: "signal: terminated"})
 	l.step(ProgramEnded{})
-	require.Equal(t, Exit{}, l.actions[len(l.actions)-1])
+	require.Equal(t, Exit{}, l.last())
+	require.Len(t, l.started(), 2)
+}
+
+func TestAProgramWithoutAServiceNeverBeginsWithOldSettings(t *testing.T) {
+	w := newWorld(0)
+	old := Copy{Settings: (&node{w: w, prefixes: []string{shared}}).read()}
+	value := w.put(shared, good)
+	l := newLone(w, Config{Follows: true, Copy: old})
+	l.step(ProgramEnded{Failure: "exit status 1"})
+	require.Equal(t, Exit{}, l.last())
+	require.Equal(t, []string{value}, l.started())
+
+	w.put(shared, refused)
+	l = newLone(w, Config{Follows: true, Copy: old})
+	require.ErrorContains(t, l.last().(Exit).Refusal, "would set PATH")
+	require.Empty(t, l.started())
 }
 
 func TestSteadyWritesHoldNoRestartBack(t *testing.T) {
-	l := newLone(Config{Follows: true})
+	l := newLone(newWorld(0), Config{Follows: true})
 	l.checkFor(10*time.Second, nil)
 	for range 10 {
-		l.w.now = l.w.now.Add(burstPause / 2)
+		l.w.now = l.w.now.Add(250 * time.Millisecond)
 		l.step(Tick{})
 		l.w.put(shared, good)
-		l.step(SettingsRead{l.settings()})
+		l.step(SettingsRead{Settings: l.n.read()})
 	}
 	require.Contains(t, l.actions, Stop{})
 }
 
-// startAfter starts a process without --watch at the address of one that has left a record.
-func startAfter(last roster.Record) *lone {
-	l := newLone(Config{Service: true})
-	l.step(RosterRead{Address: loneAddress,
-		Roster: roster.New(1, []*roster.Entry{{Address: loneAddress, Record: last}})})
-	return l
-}
+func TestEachStartThatFailsLeavesItsCause(t *testing.T) {
+	missing := sourceOf(nil).Unread(0, errors.New("no such program"))
+	for cause, start := range map[string]func(*world){
+		"no such program": func(w *world) { connected(w, Config{Newest: missing}) },
+		"exit status 1": func(w *world) {
+			connected(w,
+				Config{}).step(ProgramEnded{Failure: "exit status 1"})
+		},
+		"exit status 0": func(w *world) { connected(w, Config{}).step(ProgramEnded{}) },
+	} {
+		w := newWorld(0)
+		start(w)
+		require.Contains(t, w.service().Problems()[0].Text, cause)
 
-func TestACrashLoopWithoutWatchIsCounted(t *testing.T) {
-	last := roster.Record{State: roster.Healthy} // its process has vanished
-	for crashes := 1; crashes <= 3; crashes++ {
-		l := startAfter(last)
-		l.step(ProgramEnded{"exit status 1"})
-		last = *l.actions[len(l.actions)-1].(Exit).Record
-		require.Equal(t, crashes, last.Crashes)
+		l := connected(w, Config{})
+		require.Equal(t, 1, w.service().Lost, "a crash loop is starting for most of the time")
+		l.checkFor(time.Second, nil)
+		require.Empty(t, w.service().Problems())
+
+		// The same mistake beside the instance leaves its record alone.
+		connected(w, Config{Newest: missing})
+		require.Equal(t, roster.Serving, w.roster().Entries[0].Phase)
 	}
-
-	l := startAfter(last)
-	first := l.actions[len(l.actions)-1].(Write).Record
-	require.Equal(t, roster.Starting, first.State)
-	require.Equal(t, 4, first.Crashes)
-	l.checkFor(time.Second, nil)
-	require.Zero(t, l.record().Crashes, "it is healthy")
 }
 
-func TestAStartWithoutWatchAfterAGoodEndFollowsNoCrash(t *testing.T) {
-	for _, end := range [][]Event{{ProgramEnded{}}, {StopAsked{}, ProgramEnded{"signal: killed"}}} {
-		l := startAfter(roster.Record{State: roster.Healthy})
+func TestAStartAfterAGoodEndIsNoLoss(t *testing.T) {
+	for _, end := range [][]Event{{ProgramEnded{}},
+		{StopAsked{}, ProgramEnded{Failure: "signal: killed"}}} {
+		w := newWorld(0)
+		l := connected(w, Config{})
+		l.checkFor(time.Second, nil)
 		for _, e := range end {
 			l.step(e)
 		}
-		last := l.actions[len(l.actions)-1].(Exit).Record
-		require.Zero(t, startAfter(*last).record().Crashes, last.Cause)
+		require.True(t, w.roster().Entries[0].WasStopped())
+		connected(w, Config{})
+		require.Empty(t, w.service().Problems())
 	}
 }

@@ -1,8 +1,8 @@
 package rollout
 
 import (
+	"cmp"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,190 +15,225 @@ const (
 	firstStorePause = 250 * time.Millisecond
 	maxStorePause   = 5 * time.Second
 	// maxCauseBytes bounds a text in a record, which all instances get.
-	maxCauseBytes = 500
+	maxCauseBytes = 600
 )
 
-// store is what the instance knows of the records.
+// store is what the instance knows of the keys of its service.
 type store struct {
 	roster  *roster.Roster // nil until the first one has come
 	address string
 
 	readDenied  error
 	writeDenied error
+	failed      bool // the last call has failed
+	errors      int  // in a row
+	notUntil    time.Time
 
-	written   roster.Record // the last one that was sent, without Serial and Since
-	since     time.Time
+	sent      *Write        // the write that is under way
+	rejected  *Write        // the last one, if it was too late
+	written   roster.Record // the last one that the store has taken; zero if that is in doubt
+	writtenAt int64         // its revision
 	serial    int64
-	confirmed bool  // the store has taken it
-	writtenAt int64 // at this revision
-	writing   bool
-	overtaken bool // the answer to that write may come from before a restore
-
-	mayClaim  bool  // it is first in the queue, and the turn is free
-	claimedAt int64 // the revision of the roster of the last claim
-	claiming  bool
-	queuedAt  time.Time // since, before the claim
-
-	errors   int // in a row
-	notUntil time.Time
+	hasRecord bool // a write of this process has succeeded
 }
+
+func (s *store) denied() error { return cmp.Or(s.readDenied, s.writeDenied) }
 
 func (e RosterRead) happen(in *Instance) {
 	s := &in.store
+	if s.address == "" && in.program.healthyAt.IsZero() {
+		in.inherit(e.Roster.Find(e.Address))
+	}
 	s.roster, s.address, s.readDenied = e.Roster, e.Address, nil
-	if e.Listed { // the revision may have gone back
-		s.writtenAt, s.claimedAt, s.overtaken = min(s.writtenAt, e.Roster.Revision), 0, s.writing
-		mine := e.Roster.Find(e.Address)
-		s.confirmed = s.confirmed && mine != nil && mine.Process == in.cfg.Process
+}
+
+// inherit keeps the instance lost until it serves. A program that crashes again and again is
+// starting for most of the time.
+func (in *Instance) inherit(last *roster.Entry) {
+	if last == nil || last.Unreadable != nil || last.WasStopped() {
+		return
 	}
-	if in.failure != nil && in.failure.Instance == "" { // it has failed before it knew its address
-		named := *in.failure
-		named.Instance = e.Address
-		in.failure = &named
-	}
+	in.reason = cmp.Or(in.reason, last.Reason, roster.Vanished)
+	in.cause = cmp.Or(in.cause, last.Cause)
 }
 
 func (e RosterDenied) happen(in *Instance) { in.store.roster, in.store.readDenied = nil, e.Err }
 
+func (Disconnected) happen(in *Instance) {
+	s, k := &in.store, &in.known
+	s.roster, s.sent, s.rejected, s.written, s.writtenAt = nil, nil, nil, roster.Record{}, 0
+	k.latest, k.newest, in.leader = nil, nil, leader{}
+	clear(k.byRevision)
+}
+
 // The key may still be there, as after an outage. A write moves it to a new lease in time.
-func (LeaseLost) happen(in *Instance) { in.store.confirmed = false }
+func (LeaseLost) happen(in *Instance) { in.store.written = roster.Record{} }
 
 func (e Written) happen(in *Instance) {
 	s := &in.store
-	claimed := s.claiming && e.Revision > 0
-	s.writing, s.claiming, s.confirmed = false, false, e.Revision > 0
+	sent := s.sent
+	s.sent = nil
 	if e.Denied || e.Err == nil {
 		s.writeDenied = e.Err
 	}
 	switch {
-	case s.overtaken:
-		s.overtaken, s.confirmed = false, false
-		return
-	case e.Err != nil: // after a claim, the next write puts it last in the queue
-		s.claimedAt = 0
-		in.pauseStore()
-		return
-	case e.Revision == 0: // the claim has changed nothing
-		s.written.Step, s.since, s.confirmed = roster.Waiting, s.queuedAt, true
-		s.serial--
-		return
-	}
-	s.writtenAt, s.errors = e.Revision, 0
-
-	// Much may have happened meanwhile. Without a restart, the next write gives the turn back.
-	idle := in.program.state == running && in.restart.settings == nil && in.turn == ""
-	if claimed && idle && !in.stopAsked && in.outdated() {
-		in.excused, in.failures = false, 0
-		in.takeChange()
+	case e.Err != nil:
+		in.noteStoreFailure()
+	case e.Revision == 0:
+		s.rejected, s.failed = sent, false
+	default:
+		s.written, s.writtenAt, s.hasRecord = sent.Record, e.Revision, true
+		s.failed, s.errors = false, 0
 	}
 }
 
-func (in *Instance) pauseStore() {
+func (in *Instance) noteStoreFailure() {
 	s := &in.store
+	s.failed, s.written, in.leader = true, roster.Record{}, leader{}
 	s.notUntil = in.now.Add(clock.Backoff(firstStorePause, maxStorePause, s.errors))
 	s.errors++
 }
 
-// publish writes the record if the store has another one.
-func (in *Instance) publish() {
+// online reports whether the instance may stop its program for other settings.
+func (in *Instance) online() bool { return !in.cfg.Service || !in.store.failed }
+
+// hasValidState reports whether the roster has a state that the instance can follow.
+func (in *Instance) hasValidState() bool {
+	r := in.store.roster
+	return r != nil && r.Stored.ID != "" && !in.stateIsFromBackup()
+}
+
+// stateIsFromBackup also notices a restore of etcd, which has no ID of its history: the revisions
+// of a state never fall.
+func (in *Instance) stateIsFromBackup() bool {
+	r, known, local := in.store.roster, in.course.state, in.known.copy
+	s := r.Stored.State
+	return s.IsFromBackup(r.At) || (s.ID == known.ID && s.Target < known.Target) ||
+		(s.ID == local.Rollout && s.Stable < revisionOf(local.Settings))
+}
+
+// rosterBeforeRecord leaves no earlier process alive at the address of this one.
+func (in *Instance) rosterBeforeRecord() *roster.Roster {
 	s := &in.store
-	mayClaim := s.mayClaim
-	s.mayClaim = false
-	if in.exited || !in.inherited || s.roster == nil || s.writing || in.program.state == absent {
-		return
-	}
-
-	// A lease may be lost, a key deleted, the cluster restored, or an old write arrive late. But
-	// another process with this address keeps the record: to take it back would never end.
-	current := s.roster.Revision >= s.writtenAt
 	mine := s.roster.Find(s.address)
-	dead := current && (mine == nil || !mine.Live())
-	stale := current && !dead && mine.Process == in.cfg.Process && mine.Serial != s.serial
+	if s.hasRecord || (mine != nil && mine.Process == in.cfg.Process) {
+		return s.roster
+	}
+	return s.roster.WithoutProcessAt(s.address)
+}
 
-	write := Write{Record: in.record(), Revive: dead || s.writtenAt == 0}
-	switch {
-	case !s.confirmed || dead || stale || write.Record != s.written:
-	case mayClaim && current && s.claimedAt != s.roster.Revision:
-		s.claiming, s.claimedAt, s.queuedAt = true, s.roster.Revision, s.since
-		write.Claim, write.Record.Step, write.Record.Excused = s.claimedAt, roster.Restarting, false
-	default:
+// recordIsStored reports whether the store has what the instance has to say now.
+func (in *Instance) recordIsStored() bool {
+	s := &in.store
+	stored := s.written
+	stored.Serial, stored.Since = 0, time.Time{}
+	return s.sent == nil && stored == in.record()
+}
+
+// publish writes the record if the store has another one, and the state if that is due.
+func (in *Instance) publish() {
+	s, r := &in.store, in.store.roster
+	if r == nil {
 		return
 	}
-	if !s.claiming && !in.reached(s.notUntil) {
+	// A lease may be lost, a key deleted, or an old write arrive late. But another process with
+	// this address keeps the record: to take it back would never end.
+	current, mine := r.At.Revision >= s.writtenAt, r.Find(s.address)
+	dead := current && (mine == nil || !mine.Live())
+	stale := current && !dead && mine.Process == in.cfg.Process && mine.Serial != s.written.Serial
+	stored := in.recordIsStored() && !dead && !stale
+
+	write := Write{Revive: dead || !s.hasRecord}
+	if in.cfg.Follows {
+		next, ok := in.nextState(stored)
+		if !ok {
+			return
+		}
+		write.Seen = r
+		if next != r.Stored.State && current {
+			write.State = &next
+		}
+	}
+	if (stored && write.State == nil) || s.sent != nil || in.awaitsRoster() ||
+		!in.reached(s.notUntil) {
 		return
 	}
-	s.writing = true
-	write.Record = in.stamped(write.Record)
+	write.Record = in.stamped(in.record())
+	s.sent, s.rejected = &write, nil
 	in.do(write)
 }
 
-// stamped notes a record as the last one that was sent, and completes it.
-func (in *Instance) stamped(r roster.Record) roster.Record {
-	s := &in.store
-	if r.State != s.written.State || r.Step != s.written.Step {
-		s.since = in.now
-	}
-	s.written = r
-	s.serial++
-	r.Serial, r.Since = s.serial, s.since
-	return r
-}
-
-// record returns what the instance has to say about itself now.
-func (in *Instance) record() roster.Record {
-	p := &in.program
-	r := roster.Record{Machine: in.cfg.Machine, Process: in.cfg.Process, Runs: stampOf(p.settings)}
-	r.State, r.Cause = in.state()
-	r.Cause, r.Crashes = shorten(r.Cause), in.crashes
-	if !in.cfg.Follows {
-		return r
-	}
-
-	r.Wants, r.Good = stampOf(in.newest), stampOf(in.fallbacks.Good)
-	r.Deaths, r.Failure = in.deaths, in.failure
-	if p.passed || in.turn == "" { // not before the write that the proof causes anyway
-		r.StartSeconds = int(math.Ceil(in.startTook.Seconds()))
-	}
-	if in.stopAsked || in.exited {
-		r.Probation = in.leftProven && p.settings != in.fallbacks.Good
-		return r
-	}
-	r.Step, r.Excused = in.turn, in.excused
-	r.Probation = in.onProbation() && in.turn != roster.Returning
-	if in.turn == "" {
-		r.Step = in.queued
-	}
-	if r.Step == roster.Held {
-		r.Halt = in.halt
-	}
-	return r
-}
-
-// onProbation reports whether the program has new settings, from which it could go back.
-func (in *Instance) onProbation() bool {
-	s := in.program.settings
-	return s != in.fallbacks.Good &&
-		slices.ContainsFunc(in.fallbacks.Known, func(known *Settings) bool { return known != s })
-}
-
-func (in *Instance) state() (_ roster.State, cause string) {
-	p := &in.program
+// nextState returns the stored state, unless it is for this instance to change it. Without ok, the
+// instance cannot write anything yet.
+func (in *Instance) nextState(recordIsStored bool) (next roster.State, ok bool) {
+	r := in.store.roster
 	switch {
-	case in.exited && in.stopAsked:
-		return roster.Ended, roster.CauseStopped
-	case in.exited:
-		return roster.Ended, roster.CauseEnded + p.result
-	case in.stopAsked:
-		return roster.Stopping, ""
-	case in.sick:
-		return roster.Unhealthy, in.cause
-	case !p.wasHealthy, !p.passed && in.onProbation(),
-		in.turn == roster.Trying && !in.listing.listed:
-		return roster.Starting, in.cause
-	case in.listing.drained:
-		return roster.Drained, ""
+	case r.Stored.Unreadable != nil:
+		return r.Stored.State, true
+	case r.Stored.ID == "":
+		return roster.Founded(in.cfg.Process, r.At), true
+	case in.stateIsFromBackup():
+		return roster.AfterRestore(in.cfg.Process, r.At), true
+	case in.phase == roster.Pending || !in.store.hasRecord:
+		if !in.course.current {
+			return next, false
+		}
+		return in.stateAtStart(), true
+	case r.Leader == nil || r.Leader.Process != in.cfg.Process:
+		in.leader = leader{}
+	default:
+		// Its own failure must be in the roster before it judges that.
+		next = in.lead(r)
+		if recordIsStored {
+			return next, true
+		}
 	}
-	return roster.Healthy, ""
+	return r.Stored.State, true
+}
+
+// awaitsRoster reports whether the roster still lacks what has overtaken the last write.
+func (in *Instance) awaitsRoster() bool {
+	last, r := in.store.rejected, in.store.roster
+	return last != nil && last.Seen.Stored.Modified == r.Stored.Modified &&
+		(last.State == nil || last.Seen.At == r.At)
+}
+
+// mayWriteLastRecord leaves the record of another process that still runs.
+func (in *Instance) mayWriteLastRecord() bool {
+	s := &in.store
+	if s.hasRecord || s.sent != nil || s.roster == nil {
+		return s.hasRecord || s.sent != nil
+	}
+	other := s.roster.Find(s.address)
+	return in.reason == roster.StartFailed && (other == nil || !other.Live())
+}
+
+func (in *Instance) stamped(r roster.Record) roster.Record {
+	in.store.serial++
+	r.Serial, r.Since = in.store.serial, in.since
+	return r
+}
+
+// record returns what the instance has to say about itself now, without Serial and Since.
+func (in *Instance) record() roster.Record {
+	c, p := &in.course, &in.program
+	r := roster.Record{Machine: in.cfg.Machine, Process: in.cfg.Process, Phase: in.phase,
+		Reason: in.reason, Cause: shorten(in.cause), Drained: in.listing.drained}
+	runs := p.settings
+	if in.phase == roster.Pending && in.chosen {
+		r.Phase, runs = roster.Starting, in.choice
+	}
+	r.Runs = stampOf(runs)
+	if in.phase == roster.Serving {
+		r.Ready, r.Proven = p.ready, p.proven
+		r.StartSeconds = int(math.Ceil(p.startTook.Seconds()))
+	}
+	if c.wanted != nil {
+		r.Rollout, r.Wants, r.Ahead = c.state.ID, c.wanted.Stamp, in.isAhead(runs)
+		r.Turn, r.Failure = in.trial.endedTurn, cmp.Or(in.trial.failure, c.refusal)
+		r.AsksTry = p.state == running && c.turn == nil && in.wantsTry(runs, c.state)
+	}
+	return r
 }
 
 func shorten(cause string) string {

@@ -1,52 +1,68 @@
-package rollout
+package rollout_test
 
 import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/programs/loss"
+	. "github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
+	"github.com/cairn-kv/cairn/internal/programs/source"
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 // node is a machine, whose process manager starts "cairn run" again after each end.
 type node struct {
-	w                            *world
-	address                      string
-	listKey, recordKey, aliveKey string
-	prefixes                     []string
-	startTime                    time.Duration // of its program
+	w         *world
+	name      string
+	address   string
+	prefixes  []string
+	startTime time.Duration // of its program
+	moves     bool          // each process has a new address
 
 	sick, cutOff, drained bool
+	code                  string // "old", "new", "any" or "broken"
 	offUntil              time.Time
-	disk                  Fallbacks
-	diskCluster           uint64
+	disk                  Copy
+	noticed               follow.Position
 	starts, processes     int
-	// helpless says that its process has begun where no good settings were to be had.
-	helpless bool
+	lastCut               time.Time // it did not reach the cluster
+	lastReached           time.Time
 
 	process
 }
 
 // process is what a crash takes away.
 type process struct {
-	in      *Instance
-	pending []due
+	in       *Instance
+	pending  []due
+	stopping bool
+	session  int // counts those that have ended
+	history  int // of the world in this session
 
-	value     string // of the program; empty while none runs
-	startedAt time.Time
-	checkAt   time.Time // zero while there are no checks
-	failed    bool      // a check of this program, after a good one
+	value      string // of the program; empty while none runs
+	startedAt  time.Time
+	checkAt    time.Time // zero while there are no checks
+	wasHealthy bool
+	worksSince time.Time
+	failsSince time.Time
 
 	announced bool
 	reported  string
 	leftAt    time.Time
+	renews    bool
 
-	guard                  *Guard
-	seenEvents             int
-	seenChanges, seenLists int
-	seenRoster             *roster.Roster
+	origin       loss.Origin
+	readAt       int64 // the revision of the last settings; 0 before the list of a session
+	seenChanges  int
+	seenRoster   *roster.Roster
+	rosterAt     time.Time // the last one arrives, so that none overtakes it
+	settingsAt   time.Time
+	retrial      bool // it has begun with failed settings in a halt
+	lastValue    string
+	lastStopTime time.Time
 }
 
 type due struct {
@@ -55,76 +71,148 @@ type due struct {
 }
 
 func (w *world) add(prefixes ...string) *node {
-	address := fmt.Sprintf("10.0.%d.%d:80", len(w.nodes)/200, len(w.nodes)%200)
-	record := roster.Prefix("web") + address
-	n := &node{w: w, address: address, prefixes: append([]string{shared}, prefixes...),
-		listKey: "web/" + address, recordKey: record, aliveKey: record + roster.AliveSuffix,
-		startTime: time.Duration(1+w.rand.IntN(10)) * tick}
+	n := &node{w: w, name: fmt.Sprintf("vm%d", len(w.nodes)+1), code: "old",
+		prefixes: append([]string{shared}, prefixes...), startTime: tick}
+	if !w.steady {
+		n.startTime = time.Duration(1+w.rand.IntN(10)) * tick
+	}
+	n.address = n.name + ":80"
 	w.nodes = append(w.nodes, n)
 	return n
 }
 
-func (n *node) connected() bool { return !n.w.down && !n.cutOff }
+func (n *node) listKey() string   { return service + "/" + n.address }
+func (n *node) recordKey() string { return roster.Prefix(service) + n.address }
+func (n *node) aliveKey() string  { return n.recordKey() + roster.AliveSuffix }
+func (n *node) connected() bool   { return !n.w.down && !n.cutOff }
+func (n *node) listed() bool      { return n.w.keys[n.listKey()] != nil }
+func (n *node) newest() string    { return n.w.valueAt(n.prefixes, n.w.revision) }
+func (n *node) serves() bool      { return n.works() && (n.w.alone || n.listed() || n.drained) }
+func (n *node) out() bool         { return !n.serves() }
 
-func (n *node) listed() bool {
-	_, listed := n.w.expires[n.listKey]
-	return listed
+// reachedFor reports whether the node has had the cluster, and the same one, for some time.
+func (n *node) reachedFor(d time.Duration) bool { return n.w.now.Sub(n.lastCut) >= d }
+
+func (n *node) failsAtOnce(value string) bool {
+	kind := kindOf(value)
+	return slices.Contains([]string{exits, hangs, kills, usesAll}, kind) ||
+		(n.code != "any" && (kind == forNew) != (n.code == "new"))
 }
 
-func (n *node) is(kind string) bool { return strings.HasPrefix(n.value, kind+" #") }
+// canServe reports whether a program with a value would serve for good.
+func (n *node) canServe(value string) bool {
+	kind := kindOf(value)
+	return (kind == good || kind == forNew || kind == slow) && !n.failsAtOnce(value) &&
+		n.isFit(value)
+}
+
+func (n *node) isFit(value string) bool {
+	return !n.sick && n.code != "broken" && !n.w.databaseDown && !n.w.revoked[value]
+}
 
 // works reports whether the program would answer a call.
 func (n *node) works() bool {
 	age := n.w.now.Sub(n.startedAt)
-	switch {
-	case n.value == "", n.sick, age < n.startTime, !strings.HasSuffix(n.value, n.w.password):
+	if n.value == "" || age < n.startTime || !n.isFit(n.value) {
 		return false
-	case n.is(sickens):
-		return age < 12*time.Second
-	case n.is(startsSlowly):
-		return age >= 45*time.Second
 	}
-	return n.is(good) || n.is(exitsLate) || n.is(kills)
+	switch kindOf(n.value) {
+	case sickens:
+		return age < 16*time.Second && !n.failsAtOnce(n.value)
+	case slow:
+		return age >= 45*time.Second && !n.failsAtOnce(n.value)
+	case kills, usesAll:
+		return true
+	}
+	return !n.failsAtOnce(n.value)
 }
 
-func (n *node) serves() bool { return n.works() && (n.w.solo || n.listed()) }
-func (n *node) out() bool    { return !n.serves() }
-
-func (n *node) newest() *Settings { return n.w.settingsOf(n.prefixes, n.w.revision) }
-
 func (n *node) crash(off time.Duration) {
-	n.w.note("%s crashes", n.address)
+	n.w.note("%s loses its power", n.name)
 	n.process, n.offUntil = process{}, n.w.now.Add(off)
+}
+
+// stop is that of a person. The process manager starts it again after some time.
+func (n *node) stop(off time.Duration) {
+	n.offUntil, n.stopping = n.w.now.Add(off), true
+	delete(n.w.victims, n) // a stop frees the turn
+	n.step(StopAsked{})
 }
 
 func (n *node) boot() {
 	w := n.w
-	cfg := Config{Service: !w.solo, Follows: true, Copy: n.disk, Machine: "vm-" + n.address}
-	if !w.solo {
+	cfg := Config{Service: !w.alone, Follows: true, Copy: n.disk, Machine: n.name,
+		Offline: !n.connected()}
+	if !w.alone {
 		cfg.ShutdownDelay = shutdownDelay
 	}
-	n.guard, n.seenEvents = NewGuard(n.disk, n.diskCluster), len(w.events)
+	n.process = process{history: w.histories}
+	if s := n.disk.Settings; s != nil {
+		// As from a file.
+		cfg.Copy.Settings = sourceOf(n.prefixes).Settings(s.At, s.Stamp.Change, s.Keys)
+		n.origin = source.OriginOf(s)
+		n.origin.Noticed = n.noticed
+	}
 	if n.connected() {
 		cfg.Newest = n.read()
-	} else if len(n.disk.Known) == 0 {
+	} else if n.disk.Settings == nil {
 		return
 	}
-	if w.plant == startsWithNewest {
-		cfg.Copy = Fallbacks{}
-	}
 	n.processes++
-	cfg.Process = fmt.Sprint(n.processes)
-	n.process = process{in: New(cfg), seenLists: -1, guard: n.guard, seenEvents: n.seenEvents}
+	if n.moves {
+		n.address = fmt.Sprintf("%s:%d", n.name, 80+n.processes)
+	}
+	cfg.Process = fmt.Sprint(n.name, "-", n.processes)
+	n.in = New(cfg)
 	n.step(Tick{})
+}
+
+// read returns the newest settings, as package source does.
+func (n *node) read() *Settings {
+	w := n.w
+	now, all := w.present(), w.keysAt(n.prefixes, w.revision)
+	var changed int64
+	if n.readAt != 0 { // a watch also shows a deletion
+		changed = w.changedAt(n.prefixes)
+		now.Revision = changed
+		n.origin = n.origin.Forget(func(name string) bool {
+			all := w.versions[name]
+			return len(all) > 0 && all[len(all)-1].CreateRevision == 0 &&
+				all[len(all)-1].ModRevision > n.readAt
+		})
+	}
+	s := sourceOf(n.prefixes).Settings(now.Position, changed, all)
+	var groups []loss.Group
+	for i, prefix := range n.prefixes {
+		groups = append(groups, loss.Group{Range: follow.Prefix(prefix), All: all[i],
+			Used: s.Keys[i]})
+	}
+	origin, lost, err := n.origin.Check(groups, now, w.creations)
+	if err != nil {
+		w.fail("the search for lost keys has failed: %v", err)
+	}
+	if len(lost) > 0 {
+		s.Loss = lost
+	}
+	n.origin, n.noticed, n.readAt, n.seenChanges = origin, origin.Noticed, now.Revision, w.changes
+	return s
 }
 
 func (n *node) tick() {
 	w := n.w
+	if n.connected() {
+		n.lastReached = w.now
+	} else {
+		n.lastCut = w.now
+	}
 	if n.in == nil {
 		if !w.now.Before(n.offUntil) {
 			n.boot()
 		}
 		return
+	}
+	if n.connected() && n.history != w.histories {
+		n.beginSession()
 	}
 	for len(n.pending) > 0 && !w.now.Before(n.pending[0].at) {
 		next := n.pending[0]
@@ -140,8 +228,13 @@ func (n *node) tick() {
 	}
 }
 
-func (n *node) after(d time.Duration, do func()) {
-	at := n.w.now.Add(d)
+func (n *node) beginSession() {
+	n.session++
+	n.history, n.readAt, n.seenRoster, n.lastCut = n.w.histories, 0, nil, n.w.now
+	n.step(Disconnected{})
+}
+
+func (n *node) at(at time.Time, do func()) {
 	i := slices.IndexFunc(n.pending, func(other due) bool { return other.at.After(at) })
 	if i < 0 {
 		i = len(n.pending)
@@ -149,92 +242,153 @@ func (n *node) after(d time.Duration, do func()) {
 	n.pending = slices.Insert(n.pending, i, due{at, do})
 }
 
-func (n *node) latency() time.Duration { return time.Duration(n.w.rand.IntN(3)) * tick }
+// soon is when a message arrives. Now and then, one is very late.
+func (n *node) soon() time.Time {
+	w := n.w
+	switch {
+	case w.steady:
+		return w.now
+	case w.rand.IntN(100) == 0:
+		return w.now.Add(15 * tick)
+	}
+	return w.now.Add(time.Duration(w.rand.IntN(3)) * tick)
+}
+
+// deliver gives an event of the present session.
+func (n *node) deliver(at time.Time, e Event) {
+	session := n.session
+	n.at(at, func() {
+		if n.session == session {
+			n.step(e)
+		}
+	})
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
 
 func (n *node) runProgram() {
-	age := n.w.now.Sub(n.startedAt)
+	w := n.w
+	works := n.works()
+	if works != !n.worksSince.IsZero() {
+		n.worksSince, n.failsSince = time.Time{}, w.now
+		if works {
+			n.worksSince, n.failsSince = w.now, time.Time{}
+		}
+	}
+	age, kind := w.now.Sub(n.startedAt), kindOf(n.value)
+	broken := age >= n.startTime && !works && kind != hangs && kind != slow
 	switch {
 	case n.checkAt.IsZero():
-	case n.is(kills) && age >= time.Second:
-		n.crash(time.Duration(1+n.w.rand.IntN(30)) * time.Second)
-	case n.is(exits), n.is(tooLarge), n.is(exitsLate) && age >= 6*time.Second:
+	case kind == kills && age >= time.Second:
+		w.afterDeath(n)
+		n.crash(time.Duration(20+w.rand.IntN(20)) * time.Second)
+	case kind == usesAll && age >= 3*time.Second:
+		n.value, n.checkAt = "", time.Time{}
+		n.step(ProgramLeaving{})
+		n.stopping = true
+		n.step(StopAsked{})
+		n.step(ProgramEnded{Failure: "signal: killed", Crashed: w.oldRule != stopHidesTheDeath})
+	case kind == exits, kind == exitsLate && age >= 6*time.Second, n.code == "broken",
+		broken && w.exitsIfBroken:
 		n.exitProgram()
-	case !n.w.now.Before(n.checkAt):
+	case !w.now.Before(n.checkAt):
 		var err error
-		if !n.works() && !n.w.solo {
+		if !works && !w.alone {
 			err = errors.New("no response")
 		}
-		n.failed = n.failed || (err != nil && age > n.startTime)
-		n.checkAt = n.w.now.Add(min(time.Second, age+tick))
-		n.step(Checked{err})
+		n.wasHealthy = n.wasHealthy || err == nil
+		n.checkAt = w.now.Add(time.Second)
+		if !n.wasHealthy && age < 5*time.Second {
+			n.checkAt = w.now.Add(tick)
+		}
+		n.step(Checked{Err: err})
 	}
 }
 
 func (n *node) exitProgram() {
-	n.value, n.checkAt = "", time.Time{}
+	n.value, n.checkAt, n.retrial = "", time.Time{}, false
 	n.step(ProgramLeaving{})
-	n.after(n.latency(), func() { n.step(ProgramEnded{"exit status 7"}) })
+	n.at(n.soon(), func() { n.step(ProgramEnded{Failure: "exit status 7"}) })
 }
 
-// talkToStore renews the leases, keeps the instance listed, and delivers what the watches have.
+// talkToStore renews the leases, keeps the instance listed, and sends what the watches have.
 func (n *node) talkToStore() {
 	w := n.w
 	if w.now.Nanosecond() == 0 && w.now.Unix()%3 == 0 {
-		n.renew(n.aliveKey, ttl, n.in.store.serial > 0)
-		n.renew(n.recordKey, roster.Retention, n.in.store.serial > 0)
-		n.renew(n.listKey, ttl, n.announced)
+		n.renew(n.aliveKey(), n.renews)
+		n.renew(n.recordKey(), n.renews)
+		n.renew(roster.StateKey(service), !w.alone)
+		n.renew(n.listKey(), n.announced)
 	}
 	if n.announced && (n.reported == "" || w.now.Nanosecond() == 0) {
 		n.register()
 	}
-
-	// The two watches lag, each by its own time.
-	if n.seenChanges != w.changes && w.rand.IntN(2) == 0 {
-		n.seenChanges = w.changes
-		n.step(SettingsRead{n.read()})
+	if n.readAt != 0 && n.readAt < w.compacted && n.seenChanges != w.changes &&
+		w.changedAt(n.prefixes) > n.readAt && w.changedAt(n.prefixes) <= w.compacted {
+		n.beginSession() // its watch has missed a change
 	}
-	if !w.solo && n.in != nil && n.seenRoster != w.roster() && w.rand.IntN(2) == 0 {
-		e := RosterRead{n.seen(w.roster()), n.address, n.seenLists != w.lists}
-		n.seenRoster, n.seenLists = w.roster(), w.lists
-		n.step(e)
+	if n.in != nil && (n.readAt == 0 || n.seenChanges != w.changes) {
+		n.seenChanges = w.changes
+		if n.readAt == 0 || w.changedAt(n.prefixes) > n.readAt {
+			n.settingsAt = later(n.settingsAt, n.soon())
+			n.deliver(n.settingsAt, SettingsRead{Settings: n.read()})
+		}
+	}
+	if r := w.roster(); !w.alone && n.in != nil && n.seenRoster != r {
+		seen := *r
+		if n.seenRoster == nil { // a list has the present revision
+			seen.At.Revision = w.revision
+		}
+		n.seenRoster, n.rosterAt = r, later(n.rosterAt, n.soon())
+		n.deliver(n.rosterAt, RosterRead{Roster: n.asOldRuleSees(&seen), Address: n.address})
 	}
 }
 
-func (n *node) renew(key string, life time.Duration, held bool) {
-	if _, exists := n.w.expires[key]; exists && held {
-		n.w.expires[key] = n.w.now.Add(life)
+func (n *node) renew(key string, held bool) {
+	if held && n.w.keys[key] != nil {
+		n.w.expires[key] = n.w.now.Add(n.w.ttls[key])
 	}
 }
 
 func (n *node) register() {
+	w := n.w
 	switch {
 	case n.drained && n.reported != "drained":
-		n.w.remove(n.listKey)
+		w.remove(n.listKey())
 		n.reported = "drained"
 		n.step(Registered{Err: errors.New("the instance is drained"), Drained: true})
 	case n.drained, n.listed() && n.reported == "listed":
 	default:
-		n.w.calls++
-		n.w.revision++
-		n.w.expires[n.listKey], n.reported = n.w.now.Add(ttl), "listed"
+		w.calls++
+		w.revision++
+		w.putKey(n.listKey(), fmt.Sprintf(`{"Addr":%q}`, n.address), ttl)
+		n.reported = "listed"
 		n.step(Registered{})
 	}
 }
 
 // call runs apply in the store, and gives its event to the instance. In an outage, the call may
-// have its effect all the same.
-func (n *node) call(apply func() Event, failure Event) {
-	n.w.calls++
-	n.after(n.latency(), func() {
-		if n.connected() {
-			e := apply()
-			n.after(n.latency(), func() { n.step(e) })
-			return
+// have its effect all the same. Without a failure, it is tried until it has an answer.
+func (n *node) call(apply func() Event, failure Event, answer func(time.Time, Event)) {
+	w, session := n.w, n.session
+	w.calls++
+	n.at(n.soon(), func() {
+		switch {
+		case n.connected():
+			answer(n.soon(), apply())
+		case failure == nil && session == n.session:
+			n.at(w.now.Add(time.Second), func() { n.call(apply, nil, answer) })
+		case failure != nil:
+			if !w.down && w.rand.IntN(4) == 0 {
+				apply()
+			}
+			answer(w.now.Add(callTimeout), failure)
 		}
-		if !n.w.down && n.w.rand.IntN(4) == 0 {
-			apply()
-		}
-		n.after(callTimeout, func() { n.step(failure) })
 	})
 }
 
@@ -242,108 +396,103 @@ func (n *node) step(e Event) {
 	if n.in == nil {
 		return
 	}
+	session := n.session
+	always := func(at time.Time, e Event) { n.at(at, func() { n.step(e) }) }
+	inSession := func(at time.Time, e Event) {
+		if n.session == session {
+			n.deliver(at, e)
+		}
+	}
 	for _, action := range n.in.Step(n.w.now, e) {
 		switch a := action.(type) {
 		case Start:
-			n.start(a.Settings)
+			n.start(a.Settings.Effect)
 		case Stop:
-			n.stop()
+			n.w.beforeStop(n)
+			n.checkAt, n.retrial = time.Time{}, false
+			n.at(n.soon(), func() {
+				n.value = ""
+				n.step(ProgramEnded{Failure: "signal: terminated"})
+			})
 		case Announce:
 			n.announced, n.reported = true, ""
 		case Withdraw:
 			n.announced = false
-			n.call(n.withdraw, Withdrawn{errDown})
+			n.call(n.withdraw, Withdrawn{Err: errDown}, always)
 		case Write:
-			n.call(func() Event { return n.write(a) }, Written{Err: errDown})
+			n.call(func() Event { return n.write(a) }, Written{Err: errDown}, inSession)
 		case Recall:
-			n.call(func() Event { return n.recall(a) }, Recalled{make([]*Settings, len(a.Stamps))})
+			n.call(func() Event { return n.recall(a) }, nil, inSession)
+		case Confirm:
+			n.origin = loss.Origin{}
+			n.session++
+			n.at(n.w.now, n.beginSession)
 		case Save:
-			n.disk = a.Fallbacks
+			n.disk = a.Copy
 		case Say:
-			n.w.note("%s: %s", n.address, a.Text)
+			if !n.w.steady {
+				n.w.note("%s: %s", n.name, a.Text)
+			}
 		case Exit:
 			n.exit(a)
 		}
 	}
 }
 
-func (n *node) start(s *Settings) {
+func (n *node) start(value string) {
 	w := n.w
-	w.note("%s starts %q", n.address, s.Effect)
 	if n.value != "" {
-		w.fail("%s runs two programs", n.address)
+		w.fail("%s runs two programs", n.name)
 	}
-	if strings.HasPrefix(s.Effect, tooLarge) && !n.startedAt.IsZero() {
-		w.fail("%s has stopped its program for settings that cannot start", n.address)
-	}
-	if n.startedAt.IsZero() {
-		n.helpless = !slices.ContainsFunc(n.in.fallbacks.Known, func(s *Settings) bool {
-			return strings.HasPrefix(s.Effect, good)
-		})
-	}
-	n.value, n.startedAt, n.checkAt, n.failed = s.Effect, w.now, w.now.Add(tick), false
+	value = n.asOldRuleStarts(value)
+	w.note("%s starts %s", n.name, value)
+	w.beforeStart(n, value)
+	n.value, n.startedAt, n.checkAt, n.wasHealthy = value, w.now, w.now.Add(tick), false
+	n.lastValue, n.worksSince, n.failsSince = value, time.Time{}, w.now
 	n.starts++
-	if w.ran[n.value] == nil {
-		w.ran[n.value] = map[*node]bool{}
-	}
-	w.ran[n.value][n] = true
-}
-
-func (n *node) stop() {
-	// A program that has not yet been proven may be stopped without the store.
-	proven := n.works() && !n.failed && n.w.now.Sub(n.startedAt) > 30*time.Second
-	inUse := n.listed() || n.w.now.Sub(n.leftAt) < shutdownDelay
-	if proven && inUse && !n.w.solo && !n.in.stopAsked && n.w.lists == 0 {
-		n.w.fail("%s stops a working program that callers still use", n.address)
-	}
-	n.checkAt = time.Time{}
-	n.after(n.latency(), func() {
-		n.value = ""
-		n.step(ProgramEnded{"signal: terminated"})
-	})
 }
 
 func (n *node) withdraw() Event {
 	if n.listed() {
 		n.leftAt = n.w.now
 	}
-	n.w.remove(n.listKey)
+	n.w.remove(n.listKey())
 	return Withdrawn{}
 }
 
 func (n *node) write(a Write) Event {
 	w := n.w
-	if a.Claim > 0 && !a.Record.Wants.Same(n.newest().Stamp) {
-		return Written{Err: errors.New("the settings have changed again")}
+	if a.Seen != nil && a.Seen.Stored.Modified != w.roster().Stored.Modified {
+		return Written{}
 	}
-	if a.Claim > 0 && w.recorded > a.Claim {
+	if a.State != nil && w.recorded > a.Seen.At.Revision {
 		return Written{}
 	}
 	w.revision++
-	w.putRecord(n.recordKey, a.Record.Encode(), roster.Retention)
-	if a.Revive {
-		w.putRecord(n.aliveKey, "", ttl)
+	w.putKey(n.recordKey(), n.asOldRuleWrites(a.Record).Encode(), roster.Retention)
+	if a.Revive || !n.renews {
+		w.putKey(n.aliveKey(), "", ttl)
 	}
+	if a.State != nil {
+		w.putKey(roster.StateKey(service), a.State.Encode(), roster.StateRetention)
+	}
+	n.renews = true
 	return Written{Revision: w.revision}
 }
 
 func (n *node) recall(a Recall) Event {
-	var found []*Settings
-	for _, stamp := range a.Stamps {
-		found = append(found, n.w.recall(stamp, a.Newest))
-	}
-	if n.w.plant == startsWithNewest {
-		clear(found)
-	}
-	return Recalled{found}
+	w := n.w
+	all := w.keysAt(n.prefixes, max(a.Revision, w.compacted))
+	return Recalled{Revision: a.Revision,
+		Settings: sourceOf(n.prefixes).Past(a.Revision, all, a.Newest)}
 }
 
 func (n *node) exit(a Exit) {
-	n.w.note("%s exits", n.address)
+	w := n.w
+	w.note("%s exits", n.name)
 	if a.Record != nil && n.connected() {
 		n.write(Write{Record: *a.Record})
-		n.w.remove(n.aliveKey)
+		w.remove(n.aliveKey())
 	}
-	n.helpless = n.helpless || a.Refusal != nil
-	n.process, n.offUntil = process{}, n.w.now.Add(time.Second)
+	n.process, n.offUntil = process{}, later(n.offUntil, w.now.Add(2*time.Second))
 }

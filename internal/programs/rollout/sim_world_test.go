@@ -1,7 +1,6 @@
-package rollout
+package rollout_test
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,14 +10,17 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/cairn-kv/cairn/internal/programs/overview"
+	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
+	"github.com/cairn-kv/cairn/internal/programs/source"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
-// The simulation runs real instances, with the real encoding of their records, in virtual time. A
-// seed repeats exactly. This file has the store, sim_node_test.go the machines and the programs,
-// and sim_test.go the faults and the invariants.
+// The world is the cluster, the database of the programs, and the people. Each prefix has one
+// setting, and the last prefix that has it decides what a program does.
 
 const (
 	tick          = 100 * time.Millisecond
@@ -26,272 +28,356 @@ const (
 	shutdownDelay = 3 * time.Second
 	callTimeout   = 5 * time.Second
 	shared        = "app/"
+	service       = "web"
 )
 
-var errDown = errors.New("the store is down")
-
-// The value of the only key of a prefix begins with one of these. The last prefix that has a key
-// says what the program does.
+// A value is one of these kinds, and a number.
 const (
 	good      = "good"
 	exits     = "exits"
 	hangs     = "hangs"
-	sickens   = "sickens"    // after 12 s
-	exitsLate = "exits late" // after 6 s
-	kills     = "kills"      // the machine, after 1 s
-	tooLarge  = "too large"
-
-	startsSlowly = "good after 45 s"
+	kills     = "kills"      // its machine, after a second
+	usesAll   = "uses-all"   // memory, after 3 s. The process manager then stops the instance
+	exitsLate = "exits-late" // after 6 s
+	sickens   = "sickens"    // after 16 s
+	slow      = "slow"       // it needs 45 s to start
+	forNew    = "for-new"    // only new code can use it, and that needs it
+	refused   = "refused"
 )
 
-// data is what a backup holds.
-type data struct {
-	revision  int64
-	compacted int64
-	history   map[string][]*mvccpb.KeyValue // by prefix; a deletion has no value
-	records   map[string]string             // by key
-	expires   map[string]time.Time          // of the leases of records and listed instances, by key
+func kindOf(value string) string {
+	kind, _, _ := strings.Cut(value, " #")
+	return kind
 }
 
-func (d data) clone() data {
-	d.history, d.records = maps.Clone(d.history), maps.Clone(d.records)
-	d.expires = maps.Clone(d.expires)
-	for prefix, kvs := range d.history {
-		d.history[prefix] = slices.Clone(kvs)
-	}
-	return d
+var (
+	errDown = errors.New("the cluster does not answer")
+	epoch   = time.Date(2027, 1, 5, 0, 0, 0, 0, time.UTC)
+)
+
+// data is what a backup has.
+type data struct {
+	revision int64
+	versions map[string][]*mvccpb.KeyValue // by key. One without CreateRevision is a deletion
+	keys     map[string]*mvccpb.KeyValue   // of the service
+	ttls     map[string]time.Duration
+	past     []follow.Fork // its own history first
 }
 
 type world struct {
-	rand  *rand.Rand
-	now   time.Time
-	nodes []*node
-	solo  bool   // the programs belong to no service
-	plant defect // see sim_defects_test.go
-
 	data
-	events     []follow.Change // of the settings, in all histories
-	lostEvents int             // those before this one are in no history any more
-	down       bool
-	lists      int   // grows when the followers have to list the keys again
-	changes    int   // of the settings
-	recorded   int64 // the revision of the last change of a record
-	reader     roster.Reader
-	cached     *roster.Roster
+	rand      *rand.Rand
+	now       time.Time
+	nodes     []*node
+	expires   map[string]time.Time
+	compacted int64
+	histories int
+	changes   int // of settings
+	recorded  int64
 
-	leaseLost bool
-	password  string // if set, only settings that end with it work
-	calls     int
-	log       []string
-	broken    error // the first invariant that does not hold
-	always    func() error
-	ran       map[string]map[*node]bool // who has started a program with a value
+	reader   roster.Reader
+	snapshot *roster.Roster // nil after a change
+	view     *overview.View
+	report   *overview.Service // nil after a change
+
+	isEtcd        bool // it has no ID of its history
+	alone         bool // the programs belong to no service
+	exitsIfBroken bool // a program exits instead of failing its checks
+	steady        bool // no latency is random
+	down          bool
+	databaseDown  bool
+	revoked       map[string]bool // values with a password that the database refuses
+	oldRule       oldRule
+
+	judge
+	values int
+	calls  int
+	log    []string
 }
 
 func newWorld(seed uint64) *world {
-	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1_800_000_000, 0),
-		reader: roster.Reader{Service: "web"}, ran: map[string]map[*node]bool{}}
-	w.data = data{history: map[string][]*mvccpb.KeyValue{}, records: map[string]string{},
-		expires: map[string]time.Time{}}
+	w := &world{rand: rand.New(rand.NewPCG(seed, 1)), now: epoch, revoked: map[string]bool{},
+		judge: judge{ran: map[string]map[*node]bool{}, victims: map[*node]bool{}}}
+	w.load(emptyData())
 	w.put(shared, good)
 	return w
 }
 
+func emptyData() data {
+	return data{revision: 1, versions: map[string][]*mvccpb.KeyValue{},
+		keys: map[string]*mvccpb.KeyValue{}, ttls: map[string]time.Duration{}}
+}
+
 func (w *world) note(format string, args ...any) {
-	w.log = append(w.log, w.now.UTC().Format("15:04:05.0 ")+fmt.Sprintf(format, args...))
+	w.log = append(w.log, fmt.Sprintf("%7.1f ", w.now.Sub(epoch).Seconds())+fmt.Sprintf(format,
+		args...))
 }
 
-func (w *world) fail(format string, args ...any) {
-	if w.broken == nil {
-		w.broken = fmt.Errorf(format, args...)
-		w.note("BROKEN: %v", w.broken)
+func (w *world) backup() data {
+	d := data{revision: w.revision, versions: map[string][]*mvccpb.KeyValue{},
+		keys: maps.Clone(w.keys), ttls: maps.Clone(w.ttls), past: slices.Clone(w.past)}
+	for key, all := range w.versions {
+		d.versions[key] = slices.Clone(all)
 	}
+	d.past[0].Revision = w.revision
+	return d
 }
 
-// put writes a new value of a kind, and returns it.
-func (w *world) put(prefix, kind string) string {
-	value := fmt.Sprintf("%s #%d", kind, w.changes)
+// load begins a new history.
+func (w *world) load(d data) {
+	w.histories++
+	w.data = d
+	if len(d.past) > 0 {
+		w.data = w.backup() // so that the backup stays as it is
+	}
+	w.past = slices.Insert(w.past, 0, follow.Fork{History: fmt.Sprint("h", w.histories)})
+	w.reader, w.view = roster.Reader{Service: service}, overview.New()
+	w.expires, w.snapshot, w.report, w.recorded = map[string]time.Time{}, nil, nil, 0
+	for _, key := range slices.Sorted(maps.Keys(w.keys)) {
+		w.index(w.keys[key])
+	}
+	w.compacted = w.revision
+}
+
+func (w *world) restore(d data, raised bool) {
+	before := w.revision
+	w.load(d)
+	if raised {
+		w.revision = before + 1000
+		w.compacted = w.revision
+	}
+	w.note("the cluster is restored")
+	w.afterRestore()
+}
+
+func (w *world) present() follow.Present {
+	now := follow.Present{Position: follow.Position{Cluster: 1, Revision: w.revision}}
+	if !w.isEtcd {
+		now.History, now.Forks = w.past[0].History, w.past[1:]
+	}
+	return now
+}
+
+// These are the settings.
+
+func (w *world) put(prefix, kind string) (value string) {
+	w.values++
+	value = fmt.Sprint(kind, " #", w.values)
 	w.write(prefix, value)
 	return value
 }
 
-// write deletes the key if the value is empty.
+// write deletes the key for an empty value.
 func (w *world) write(prefix, value string) {
+	key := prefix + "value"
+	last := w.keyAt(key, w.revision)
+	if value == "" && last == nil {
+		return
+	}
 	w.revision++
+	kv := &mvccpb.KeyValue{Key: []byte(key), Value: []byte(value), ModRevision: w.revision}
+	if value != "" {
+		kv.CreateRevision = max(last.GetCreateRevision(), 0)
+		if last == nil {
+			kv.CreateRevision = w.revision
+		}
+	}
+	w.versions[key] = append(w.versions[key], kv)
 	w.changes++
-	change := follow.Change{KV: &mvccpb.KeyValue{Key: []byte(prefix + "mode"),
-		Value: []byte(value), ModRevision: w.revision, CreateRevision: w.revision}}
-	old := w.keysAt(prefix, w.revision)
-	if old != nil {
-		change.KV.CreateRevision = old[0].CreateRevision
-	}
-	if value == "" {
-		change.Kind = follow.Deleted
-	}
-	if value != "" || old != nil {
-		w.events = append(w.events, change)
-	}
-	w.history[prefix] = append(w.history[prefix], change.KV)
-	w.note("revision %d: %s is %q", w.revision, prefix, value)
+	w.afterAction()
 }
 
-// keysAt returns the keys below a prefix at a revision.
-func (w *world) keysAt(prefix string, revision int64) []*mvccpb.KeyValue {
-	for _, kv := range slices.Backward(w.history[prefix]) {
-		if kv.ModRevision <= revision && len(kv.Value) == 0 {
-			break
-		} else if kv.ModRevision <= revision {
-			return []*mvccpb.KeyValue{kv}
+// confirm does what the printed command does.
+func (w *world) confirm(prefix string) {
+	w.revision++
+	w.versions[prefix] = append(w.versions[prefix], &mvccpb.KeyValue{Key: []byte(prefix), Lease: 1,
+		CreateRevision: w.revision, ModRevision: w.revision})
+	w.changes++
+	w.afterAction()
+}
+
+func (w *world) retry() {
+	if next, halt := w.roster().AfterRetry(fmt.Sprint("person", w.histories)); halt != nil {
+		w.revision++
+		w.putKey(roster.StateKey(service), next.Encode(), roster.StateRetention)
+		w.afterAction()
+	}
+}
+
+func (w *world) keyAt(key string, revision int64) *mvccpb.KeyValue {
+	for _, kv := range slices.Backward(w.versions[key]) {
+		if kv.ModRevision <= revision {
+			if kv.CreateRevision == 0 {
+				return nil
+			}
+			return kv
 		}
 	}
 	return nil
 }
 
-func (w *world) settingsOf(
-	prefixes []string, revision int64, keys ...[]*mvccpb.KeyValue,
-) *Settings {
-	s := &Settings{Stamp: &roster.Stamp{Revision: revision}, Keys: keys}
-	for i, prefix := range prefixes {
-		if i >= len(keys) {
-			s.Keys = append(s.Keys, w.keysAt(prefix, revision))
-		}
-		s.Stamp.Layers = append(s.Stamp.Layers, roster.LayerOf(prefix, s.Keys[i]))
-		for _, kv := range s.Keys[i] {
-			s.Effect = string(kv.Value)
-		}
+func (w *world) keysAt(prefixes []string, revision int64) (all [][]*mvccpb.KeyValue) {
+	for _, prefix := range prefixes {
+		keys := []*mvccpb.KeyValue{w.keyAt(prefix, revision), w.keyAt(prefix+"value", revision)}
+		all = append(all, slices.DeleteFunc(keys,
+			func(kv *mvccpb.KeyValue) bool { return kv == nil }))
 	}
-	if strings.HasPrefix(s.Effect, tooLarge) && w.plant != acceptsAnySize {
-		s.Refusal = errors.New("the variables are too large")
-	}
-	if len(s.Keys[0]) == 0 {
-		s.Refusal = errors.New("the first prefix has no key")
-	}
-	return s
+	return all
 }
 
-// recall returns nil for settings that the history does not have any more.
-func (w *world) recall(stamp *roster.Stamp, newest *Settings) *Settings {
-	if stamp == nil {
-		return nil
-	}
-	var prefixes []string
-	var keys [][]*mvccpb.KeyValue
-	for i, l := range stamp.Layers {
-		found := newest.Keys[i]
-		if l != newest.Stamp.Layers[i] {
-			found = w.keysAt(l.Prefix, max(stamp.Revision, w.compacted))
+func (w *world) valueAt(prefixes []string, revision int64) (value string) {
+	for _, prefix := range prefixes {
+		if kv := w.keyAt(prefix+"value", revision); kv != nil {
+			value = string(kv.Value)
 		}
-		prefixes, keys = append(prefixes, l.Prefix), append(keys, found)
 	}
-	s := w.settingsOf(prefixes, stamp.Revision, keys...)
-	if !s.Stamp.Same(stamp) {
-		return nil
-	}
-	return s
+	return value
 }
 
-func (w *world) putRecord(key, value string, life time.Duration) {
-	w.records[key], w.expires[key] = value, w.now.Add(life)
-	w.recorded, w.cached = w.revision, nil
-	w.reader.Put([]byte(key), []byte(value))
+// changedAt returns the revision of the last write or deletion.
+func (w *world) changedAt(prefixes []string) (revision int64) {
+	for _, prefix := range prefixes {
+		for _, key := range []string{prefix, prefix + "value"} {
+			if all := w.versions[key]; len(all) > 0 {
+				revision = max(revision, all[len(all)-1].ModRevision)
+			}
+		}
+	}
+	return revision
 }
 
-// remove ends the lease of a key.
+func sourceOf(prefixes []string) source.Source {
+	return source.Source{Prefixes: prefixes, Examine: func(s *rollout.Settings) (string, error) {
+		all := slices.Concat(s.Keys...)
+		if len(s.Keys[0]) == 0 {
+			return "", errors.New("no key is there")
+		}
+		value := string(all[len(all)-1].Value)
+		if kindOf(value) == refused {
+			return "", errors.New("a key would set PATH")
+		}
+		return value, nil
+	}}
+}
+
+// creations is a loss.History.
+func (w *world) creations(r follow.Range, revision int64) (created map[string]int64, err error) {
+	if revision < w.compacted {
+		revision, err = w.compacted, rpctypes.ErrCompacted
+	}
+	created = map[string]int64{}
+	for key := range w.versions {
+		if kv := w.keyAt(key, revision); kv != nil && r.Covers(follow.Key(key)) {
+			created[key] = kv.CreateRevision
+		}
+	}
+	return created, err
+}
+
+// These are the keys of the service.
+
+func (w *world) putKey(key, value string, life time.Duration) {
+	kv := &mvccpb.KeyValue{Key: []byte(key), Value: []byte(value), Lease: 1,
+		CreateRevision: w.revision, ModRevision: w.revision}
+	if last := w.keys[key]; last != nil {
+		kv.CreateRevision = last.CreateRevision
+	}
+	w.keys[key], w.ttls[key] = kv, life
+	before := w.roster().Stored.State
+	w.index(kv)
+	if key == roster.StateKey(service) {
+		w.afterState(before, w.roster().Stored.State)
+	}
+}
+
+func (w *world) index(kv *mvccpb.KeyValue) {
+	key := string(kv.Key)
+	w.expires[key], w.report = w.now.Add(w.ttls[key]), nil
+	w.view.Put(overview.KeyOf(kv))
+	if strings.HasPrefix(key, roster.Prefix(service)) {
+		w.reader.Put(kv)
+		w.snapshot, w.recorded = nil, max(w.recorded, kv.ModRevision)
+	}
+}
+
 func (w *world) remove(key string) {
-	if _, exists := w.expires[key]; !exists {
+	if w.keys[key] == nil {
 		return
 	}
 	w.revision++
-	if _, isRecord := w.records[key]; isRecord {
-		w.cached = nil
-		w.reader.Delete([]byte(key))
-	}
-	delete(w.records, key)
+	delete(w.keys, key)
+	delete(w.ttls, key)
 	delete(w.expires, key)
+	w.view.Delete(key)
+	w.report = nil
+	if strings.HasPrefix(key, roster.Prefix(service)) {
+		w.reader.Delete(key)
+		w.snapshot = nil
+	}
 }
 
 func (w *world) roster() *roster.Roster {
-	if w.cached == nil {
-		w.cached = w.reader.Roster(w.revision)
+	if w.snapshot == nil {
+		w.snapshot = w.reader.Roster(w.present().Position)
 	}
-	return w.cached
+	return w.snapshot
 }
 
-// progress is what "cairn services --wait" finds.
-func (w *world) progress() Progress {
-	newest := map[string]roster.Layer{}
-	for _, n := range w.nodes {
-		for _, prefix := range n.prefixes {
-			newest[prefix] = roster.LayerOf(prefix, w.keysAt(prefix, w.revision))
+// service returns what the commands, the doctor, the metrics and the console print.
+func (w *world) service() *overview.Service {
+	if w.report == nil {
+		w.report = &overview.Service{}
+		if all := w.view.At(w.now).Services; len(all) > 0 {
+			w.report = &all[0]
 		}
 	}
-	return ProgressOf(w.roster(), newest)
+	return w.report
+}
+
+// progress is that of "services --wait".
+func (w *world) progress(instances int) overview.Progress {
+	at := w.present().Position
+	goal := overview.Goal{Newest: map[string]*roster.Stamp{}, At: at, Instances: instances}
+	for _, prefix := range w.service().Prefixes() {
+		one := []string{prefix}
+		goal.Newest[prefix] = source.Source{Prefixes: one}.Settings(at, 0,
+			w.keysAt(one, w.revision)).Stamp
+	}
+	return w.service().Progress(goal)
 }
 
 func (w *world) setDown(down bool) {
-	w.note("the store is down: %v", down)
-	if w.down && !down {
-		w.extendLeases()
+	if w.down && !down { // a new leader renews the leases
+		for key := range w.expires {
+			w.expires[key] = w.now.Add(w.ttls[key])
+		}
 	}
 	w.down = down
 }
 
-// extendLeases is what a new leader does.
-func (w *world) extendLeases() {
-	for key, at := range w.expires {
-		if at.Before(w.now.Add(ttl)) {
-			w.expires[key] = w.now.Add(ttl)
-		}
-	}
-}
-
-// restore lets the revision go back, as etcd does, unless it is raised.
-func (w *world) restore(backup data, raised bool) {
-	w.note("restored to revision %d, raised: %v", backup.revision, raised)
-	reached := w.revision
-	w.data, w.cached, w.reader = backup.clone(), nil, roster.Reader{Service: "web"}
-	for key, value := range w.records {
-		w.reader.Put([]byte(key), []byte(value))
-	}
-	if raised {
-		w.revision = max(reached, w.revision) + 1_000_000_000
-		w.compacted = w.revision
-	}
-	w.recorded = w.revision
-	w.lists++
-	w.lostEvents = len(w.events)
-	w.changes++
-	w.extendLeases()
-}
-
-// run lets time pass, and checks the invariants at each tick.
 func (w *world) run(d time.Duration) { w.runUntil(d, func() bool { return false }) }
 
-// runUntil reports whether a condition came true in time. It looks once a second.
-func (w *world) runUntil(d time.Duration, done func() bool) bool {
-	for end := w.now.Add(d); w.now.Before(end) && w.broken == nil; {
+func (w *world) runUntil(limit time.Duration, done func() bool) bool {
+	for end := w.now.Add(limit); w.now.Before(end) && w.broken == nil; {
 		w.now = w.now.Add(tick)
-		fullSecond := w.now.Nanosecond() == 0
-		if fullSecond && !w.down && w.now.Unix()%2 == 0 {
-			w.expireLeases()
+		if w.now.Nanosecond() == 0 && !w.down {
+			w.expire()
 		}
 		for _, n := range w.nodes {
 			n.tick()
 		}
-		if w.always != nil {
-			w.broken = cmp.Or(w.broken, w.always())
-		}
-		if fullSecond && done() {
+		w.checkStep()
+		if done() {
 			return true
 		}
 	}
 	return false
 }
 
-func (w *world) expireLeases() {
+func (w *world) expire() {
 	var ended []string
 	for key, at := range w.expires {
-		if at.Before(w.now) {
+		if w.now.After(at) {
 			ended = append(ended, key)
 		}
 	}
@@ -301,12 +387,11 @@ func (w *world) expireLeases() {
 	}
 }
 
-// count returns for how many machines a condition holds.
-func (w *world) count(holds func(*node) bool) (sum int) {
+func (w *world) count(test func(*node) bool) (count int) {
 	for _, n := range w.nodes {
-		if holds(n) {
-			sum++
+		if test(n) {
+			count++
 		}
 	}
-	return sum
+	return count
 }

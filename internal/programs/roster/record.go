@@ -1,6 +1,7 @@
-// Package roster has the records in which the instances of "cairn run --service" say what they run
-// and how they are, and what follows from all records of a service. docs/format/instances.md has
-// the format. No record has the value of a setting, or a hash of one.
+// Package roster has what the instances of "cairn run --service" store: a record for each instance,
+// and one State for the rollout of their service. Roster.Observe says what follows from them, for
+// the instances and for the report alike. docs/format/instances.md has the formats. Nothing here
+// has the value of a setting, or a hash of one.
 package roster
 
 import (
@@ -8,46 +9,46 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 const (
-	version = 1
+	recordVersion = 2
 	// Retention is the TTL of a record. So it stays for that long after its process has ended.
 	Retention = time.Hour
 )
 
-// State says how the program of an instance is.
-type State string
+// Phase is where an instance is in its life.
+type Phase string
 
-// These are the states. An instance that dies cannot say so: see Entry.Gone.
+// These are the phases. An instance that dies cannot say so: see Entry.Vanished.
 const (
-	Starting  State = "starting"
-	Healthy   State = "healthy"
-	Drained   State = "drained" // and healthy
-	Unhealthy State = "unhealthy"
-	Stopping  State = "stopping"
-	Ended     State = "ended"
+	Pending     Phase = "pending"     // no program runs, and the next one has no settings yet
+	Starting    Phase = "starting"    // the program has not passed its checks yet
+	Serving     Phase = "serving"     // it passes them. The instance may be drained
+	Unhealthy   Phase = "unhealthy"   // it has served, and now fails them
+	Down        Phase = "down"        // its start has failed, or it has stayed unhealthy
+	Restarting  Phase = "restarting"  // it leaves the list, and stops, to take other settings
+	Terminating Phase = "terminating" // the same, because the user has stopped the instance
+	Ended       Phase = "ended"
 )
 
-// These are the causes of an instance that has ended. Readers tell a crash by them.
-const (
-	CauseStopped = "it was stopped"          // it was told to end
-	CauseEnded   = "the program has ended: " // by itself. CleanExit follows, or its failure
-	CleanExit    = "exit status 0"
-)
+// Reason says why an instance does not serve, or why a rollout has halted. Programs decide by it.
+// The cause beside it is only for people.
+type Reason string
 
-// Step is the part of an instance in a rollout. It is empty while the instance has none.
-type Step string
-
-// These are the steps. The last three hold the turn, unless the instance is excused.
+// These are the reasons.
 const (
-	Waiting    Step = "waiting"    // for its turn
-	Held       Step = "held"       // the rollout has halted
-	Restarting Step = "restarting" // it leaves the list, and stops its program
-	Trying     Step = "trying"     // the program has new settings, and is not proven yet
-	Returning  Step = "returning"  // the same, with the last good settings
+	Stopped      Reason = "stopped"       // the user has stopped the instance
+	Completed    Reason = "completed"     // the program has exited with 0
+	Crashed      Reason = "crashed"       // it has ended in another way
+	StartFailed  Reason = "start_failed"  // it could not be started
+	ChecksFailed Reason = "checks_failed" // it has turned unhealthy
+	StartTimeout Reason = "start_timeout" // it was not healthy in time
+	Vanished     Reason = "vanished"      // the process has ended without a word, or is cut off
+	Refused      Reason = "refused"       // no program can start with the settings
+	KeysLost     Reason = "keys_lost"     // the cluster has lost settings
+	Restored     Reason = "restored"      // the state comes from a backup
+	Unreadable   Reason = "unreadable"    // this release cannot read the state
 )
 
 // Record is what an instance says about itself. Nobody changes what its pointers lead to, so ==
@@ -59,75 +60,47 @@ type Record struct {
 	Process string `json:"process"`
 	Serial  int64  `json:"serial"`
 
-	State State     `json:"state"`
-	Cause string    `json:"cause,omitzero"` // of Unhealthy and Ended, and of a slow start
-	Since time.Time `json:"since"`          // the last change of State or Step, by its own clock
+	Phase Phase     `json:"phase"`
+	Since time.Time `json:"since"` // the last change of Phase, by its own clock
+	// Reason is that of its last failure until it serves again, or that of its end.
+	Reason  Reason `json:"reason,omitzero"`
+	Cause   string `json:"cause,omitzero"`
+	Drained bool   `json:"drained,omitzero"`
+	// Ready says that the program has passed four checks in a row.
+	Ready bool `json:"ready,omitzero"`
 	// StartSeconds is how long its program has last taken to become healthy.
-	StartSeconds int `json:"start_seconds,omitzero"`
-	// Crashes counts the earlier processes in a row that have ended without a stop, until a program
-	// has been healthy for a minute.
-	Crashes int `json:"crashes,omitzero"`
+	StartSeconds int    `json:"start_seconds,omitzero"`
+	Runs         *Stamp `json:"runs,omitzero"` // nil without settings
 
-	Runs  *Stamp `json:"runs,omitzero"`  // nil without settings
-	Wants *Stamp `json:"wants,omitzero"` // the newest settings; nil if it does not follow them
-	Good  *Stamp `json:"good,omitzero"`  // the last settings that have outlasted their probation
+	// Only an instance with --watch has the other fields.
 
-	Step Step `json:"step,omitzero"`
-	// Probation says that a failure of the instance counts against the settings that it runs.
-	Probation bool `json:"probation,omitzero"`
-	// Excused says that it did not serve before it took them, and so holds nobody up.
-	Excused bool     `json:"excused,omitzero"`
-	Deaths  int      `json:"deaths,omitzero"`  // of earlier processes that tried Wants
-	Failure *Failure `json:"failure,omitzero"` // its own one with Wants
-	Halt    *Failure `json:"halt,omitzero"`    // the one that holds it, which so outlasts its record
+	Rollout string `json:"rollout,omitzero"` // the State.ID to which its revisions refer
+	// Wants has its settings at the target, or at a newer change that it has seen.
+	Wants   *Stamp   `json:"wants,omitzero"`
+	Ahead   bool     `json:"ahead,omitzero"`    // it runs newer settings than the stable ones
+	Proven  bool     `json:"proven,omitzero"`   // its program has passed a turn of its own
+	AsksTry bool     `json:"asks_try,omitzero"` // it does not serve, and wants to try the target
+	Turn    int64    `json:"turn,omitzero"`     // the number of the last turn that it has ended
+	Failure *Failure `json:"failure,omitzero"`  // that halts the rollout
 }
 
-// FailureKind says how settings have failed.
-type FailureKind string
-
-// These are the kinds.
-const (
-	Failed  FailureKind = "failed"  // the program has exited, or was not healthy
-	Refused FailureKind = "refused" // no program could start with them, so none was stopped
-	Gone    FailureKind = "gone"    // the instance has vanished with them. It may come back
-)
-
-// Failure says which settings have failed, where and why.
+// Failure says why an instance cannot run the settings of a revision.
 type Failure struct {
-	Kind     FailureKind `json:"kind"`
-	Settings *Stamp      `json:"settings"`
-	Changed  []string    `json:"changed"`  // the prefixes that differ from the last good settings
-	Instance string      `json:"instance"` // its address
-	Machine  string      `json:"machine"`
-	Cause    string      `json:"cause"`
-	Excused  bool        `json:"excused,omitzero"` // it halts no other instance
+	Settings *Stamp `json:"settings"`
+	Reason   Reason `json:"reason"`
+	Cause    string `json:"cause"` // it may name a key, but has no value
 }
 
-func (f *Failure) Error() string {
-	return words.Shown(fmt.Sprintf("the settings of revision %d have failed at %s on %s: %s",
-		f.Settings.Revision, f.Instance, f.Machine, f.Cause))
-}
-
-// Concerns reports whether other settings would fail in the same way: they have all that has
-// changed, and nothing has been corrected since. So the failure of a canary's own keys stops nobody
-// else, and that of shared keys stops also the instances that have further prefixes.
-func (f *Failure) Concerns(other *Stamp) bool {
-	for _, failed := range f.Settings.Layers {
-		if id := other.ID(failed.Prefix); id != "" && id != failed.ID {
-			return false
-		}
-	}
-	for _, prefix := range f.Changed {
-		if other.ID(prefix) == "" {
-			return false
-		}
-	}
-	return true
+// WasStopped reports whether a person has ended the instance, or is ending it. A program may also
+// be told directly, as by "nginx -s quit".
+func (r *Record) WasStopped() bool {
+	ended := r.Phase == Ended && (r.Reason == Stopped || r.Reason == Completed)
+	return ended || r.Phase == Terminating
 }
 
 // Encode returns the value of the record's key.
 func (r Record) Encode() string {
-	r.Version = version
+	r.Version = recordVersion
 	r.Since = r.Since.UTC().Truncate(time.Millisecond)
 	value, _ := json.Marshal(r) // it has only texts, numbers and a time of the clock
 	return string(value)
@@ -138,16 +111,18 @@ func Decode(value []byte) (Record, error) {
 	var r Record
 	err := json.Unmarshal(value, &r)
 	switch {
-	case r.Version > version: // before err: its fields may have other types
-		return Record{}, fmt.Errorf("it has the version %d: upgrade this program", r.Version)
-	case err != nil, r.Version != version, r.State == "":
+	case r.Version > recordVersion: // before err: its fields may have other types
+		return Record{}, errLater(r.Version)
+	case r.Version == 1:
+		r, err = decodeFirstVersion(value)
+	}
+	if err != nil || r.Version < 1 || r.Phase == "" ||
+		(r.Failure != nil && r.Failure.Settings == nil) {
 		return Record{}, errors.New("it is no record of an instance")
-	case r.Failure.incomplete(), r.Halt.incomplete():
-		return Record{}, errors.New("it has a failure without settings")
 	}
 	return r, nil
 }
 
-func (f *Failure) incomplete() bool {
-	return f != nil && (f.Settings == nil || len(f.Changed) == 0)
+func errLater(version int) error {
+	return fmt.Errorf("it has the version %d: upgrade this program", version)
 }

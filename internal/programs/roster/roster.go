@@ -1,6 +1,10 @@
 package roster
 
-import "cmp"
+import (
+	"slices"
+
+	"github.com/cairn-kv/cairn/internal/wire/follow"
+)
 
 // Entry is an instance with its record.
 type Entry struct {
@@ -8,116 +12,56 @@ type Entry struct {
 	Record
 	Alive      bool  // its process renews its lease
 	Unreadable error // why Record is empty
+	Created    int64 // the revisions of the record's key
+	Modified   int64
 }
 
-// Live reports whether the instance takes part in its service.
-func (e *Entry) Live() bool { return e.Alive && e.State != Ended }
+// Live reports whether the instance runs.
+func (e *Entry) Live() bool { return e.Alive && e.Phase != Ended }
 
-// Gone reports whether the instance has vanished without a word: it was killed, its machine has
+// Vanished reports whether the instance is gone without a word: it was killed, its machine has
 // failed, or it is cut off.
-func (e *Entry) Gone() bool { return !e.Alive && e.State != Ended }
+func (e *Entry) Vanished() bool { return !e.Alive && e.Phase != Ended }
 
-// InTurn reports whether the instance is the one that may be out of service for a change.
-func (e *Entry) InTurn() bool {
-	restarts := e.Step == Restarting || e.Step == Trying || e.Step == Returning
-	return e.Live() && restarts && !e.Excused
+// Follows reports whether the instance takes part in the rollout.
+func (e *Entry) Follows() bool { return e.Live() && e.Wants != nil && e.Phase != Terminating }
+
+// Serves reports whether the instance takes part in the rollout, and passes its checks.
+func (e *Entry) Serves() bool { return e.Follows() && e.Phase == Serving && e.Runs != nil }
+
+// Stored is the key of a State.
+type Stored struct {
+	State
+	Unreadable error // why State is empty
+	Modified   int64 // 0 if there is no key
+	Lease      int64
 }
 
-// Serves reports whether the instance is healthy, and holds no turn.
-func (e *Entry) Serves() bool { return e.Live() && e.State == Healthy && !e.InTurn() }
-
-// Death returns the failure of an instance that has vanished with new settings, or nil. They may
-// have killed it, as by using all memory.
-func (e *Entry) Death() *Failure {
-	tried := e.Runs
-	if e.Step == Restarting { // it may have died before its next write
-		tried = e.Wants
-	}
-	switch {
-	case !e.Gone(), tried == nil, len(tried.Layers) == 0:
-		return nil
-	case e.Excused, e.State == Drained, e.State == Stopping: // its end was to be expected
-		return nil
-	case !e.Probation && e.Step != Restarting:
-		return nil
-	}
-	return &Failure{Kind: Gone, Settings: tried, Changed: tried.ChangedSince(e.Good),
-		Instance: e.Address, Machine: e.Machine, Cause: "the instance has vanished"}
-}
-
-// Roster has all instances of a service at one revision. Nobody changes it.
+// Roster has the state and all instances of a service at one revision. Nobody changes it.
 type Roster struct {
-	Revision int64
-	Entries  []*Entry // in the order of their addresses
-
-	// InTurn is an instance that holds the turn, and Next the one that may take it afterwards.
-	InTurn *Entry
-	Next   *Entry
-	// Unreadable is a live instance that may be doing anything.
-	Unreadable *Entry
-	// Healthy counts the instances that serve, and hold no turn.
-	Healthy int
-	// Held counts the instances that a halt keeps from the newest settings.
-	Held int
-	// StartSeconds is the longest time that a program has taken to become healthy.
-	StartSeconds int
-
-	failures []*Failure
-	served   map[Layer]bool
+	At      follow.Position
+	Stored  Stored
+	Entries []*Entry // in the order of their addresses
+	// Leader changes the state for all, or is nil. A program that crashes again and again must not
+	// lead, so it is the instance that has served longest. All read the same times.
+	Leader *Entry
 }
 
-// New takes entries in the order of their addresses.
-func New(revision int64, entries []*Entry) *Roster {
-	r := &Roster{Revision: revision, Entries: entries, served: map[Layer]bool{}}
+func newRoster(at follow.Position, stored Stored, entries []*Entry) *Roster {
+	r := &Roster{At: at, Stored: stored, Entries: entries}
 	for _, e := range entries {
-		r.StartSeconds = max(r.StartSeconds, e.StartSeconds)
-		r.addFailures(e)
-		if e.Live() {
-			r.addLive(e)
+		if e.Follows() && e.Rollout == stored.ID && (r.Leader == nil || isSteadier(e, r.Leader)) {
+			r.Leader = e
 		}
 	}
 	return r
 }
 
-func (r *Roster) addFailures(e *Entry) {
-	switch f := e.Failure; {
-	case f == nil || f.Excused:
-	case f.Kind == Refused && !e.Live(): // its machine may have been the cause
-	default:
-		r.failures = append(r.failures, f)
+func isSteadier(a, b *Entry) bool {
+	if a.Serves() != b.Serves() {
+		return a.Serves()
 	}
-	if death := e.Death(); death != nil {
-		r.failures = append(r.failures, death)
-	}
-	// A copy counts only without its source, which alone knows whether the failure is over.
-	if f := e.Halt; f != nil && f.Kind != Refused && r.Find(f.Instance) == nil {
-		r.failures = append(r.failures, f)
-	}
-}
-
-func (r *Roster) addLive(e *Entry) {
-	switch {
-	case e.Unreadable != nil:
-		r.Unreadable = e
-	case e.InTurn():
-		r.InTurn = e
-	case e.Step == Held:
-		r.Held++
-	case e.Step == Waiting && (r.Next == nil || comesBefore(e, r.Next)):
-		r.Next = e
-	}
-	if e.Serves() && e.Runs != nil {
-		r.Healthy++
-		for _, l := range e.Runs.Layers {
-			r.served[l] = true
-		}
-	}
-}
-
-// comesBefore orders the queue. Settings that may have killed an instance go to that one again. The
-// clocks need not agree: all instances read the same times.
-func comesBefore(a, b *Entry) bool {
-	return cmp.Or(cmp.Compare(b.Deaths, a.Deaths), a.Since.Compare(b.Since)) < 0
+	return a.Since.Before(b.Since)
 }
 
 // Find returns the instance with an address, or nil.
@@ -129,20 +73,22 @@ func (r *Roster) Find(address string) *Entry {
 	return r.Entries[i]
 }
 
-// Halt returns the failure that halts the rollout of some settings, or nil. A known cause comes
-// before an instance that has only vanished.
-func (r *Roster) Halt(settings *Stamp) (halt *Failure) {
-	for _, f := range r.failures {
-		switch {
-		case !f.Concerns(settings):
-		case f.Kind != Gone:
-			return f
-		case halt == nil:
-			halt = f
-		}
+// First returns the first instance that passes a test, or nil.
+func (r *Roster) First(test func(*Entry) bool) *Entry {
+	if i := slices.IndexFunc(r.Entries, test); i >= 0 {
+		return r.Entries[i]
 	}
-	return halt
+	return nil
 }
 
-// Serves reports whether a healthy instance runs a layer, and has ended its turn.
-func (r *Roster) Serves(l Layer) bool { return r.served[l] }
+// WithoutProcessAt is for a process that takes over an address. The lease of the last one may have
+// time left.
+func (r *Roster) WithoutProcessAt(address string) *Roster {
+	i, found := search(r.Entries, address)
+	if !found || !r.Entries[i].Alive {
+		return r
+	}
+	last, entries := *r.Entries[i], slices.Clone(r.Entries)
+	last.Alive, entries[i] = false, &last
+	return newRoster(r.At, r.Stored, entries)
+}

@@ -11,9 +11,12 @@ import (
 
 // Stamp names settings without their values.
 type Stamp struct {
-	// Revision is one at which the keys were so: that of the change, or of a later read.
-	Revision int64   `json:"revision"`
-	Layers   []Layer `json:"layers"` // a later one overrides an earlier one
+	// Revision is one at which the keys were so: that of the change, or a later one.
+	Revision int64 `json:"revision"`
+	// Change is the revision of their last change, which "cairn undo" takes. It misses a deletion
+	// that nobody has watched.
+	Change int64   `json:"change"`
+	Layers []Layer `json:"layers"` // a later one overrides an earlier one
 }
 
 // Layer names the settings below one prefix.
@@ -63,15 +66,13 @@ func (s *Stamp) hasAllOf(other *Stamp) bool {
 	})
 }
 
-// ChangedSince returns the prefixes whose keys differ from earlier ones, or all if none does.
-func (s *Stamp) ChangedSince(earlier *Stamp) (prefixes []string) {
+// Prefixes returns those of the layers.
+func (s *Stamp) Prefixes() (prefixes []string) {
 	for _, l := range s.Layers {
-		if earlier.ID(l.Prefix) != l.ID {
-			prefixes = append(prefixes, l.Prefix)
-		}
-	}
-	if len(prefixes) == 0 && earlier != nil {
-		return s.ChangedSince(nil)
+		prefixes = append(prefixes, l.Prefix)
 	}
 	return prefixes
 }
+
+// IsAfter reports whether the settings have changed after a revision.
+func (s *Stamp) IsAfter(revision int64) bool { return min(s.Change, s.Revision) > revision }

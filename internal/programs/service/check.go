@@ -25,8 +25,13 @@ import (
 const (
 	defaultCheckPause = time.Second
 	checkWithin       = 2 * time.Second
-	// Until the first good check, the pause doubles from this one. So a start is quick.
+	// Until the first good check, the pause is one part in startShare of the time so far, but at
+	// least firstCheckPause and at most maxStartPause. So the instance is listed soon after its
+	// port opens. After quickStart, the program rather waits for something.
 	firstCheckPause = 50 * time.Millisecond
+	maxStartPause   = 200 * time.Millisecond
+	startShare      = 20
+	quickStart      = 2 * time.Minute
 	mostBodyBytes   = 1 << 20
 	maxRedirects    = 10
 )
@@ -38,6 +43,7 @@ type Check func(context.Context) error
 func (check Check) repeat(ctx context.Context, checkPause time.Duration) <-chan error {
 	results := make(chan error)
 	go func() {
+		began, starting := time.Now(), true
 		for pause := firstCheckPause; clock.Sleep(ctx, pause) == nil; {
 			one, cancel := context.WithTimeout(ctx, checkWithin)
 			err := check(one)
@@ -46,9 +52,10 @@ func (check Check) repeat(ctx context.Context, checkPause time.Duration) <-chan 
 			case results <- err:
 			case <-ctx.Done():
 			}
-			pause = clock.Backoff(pause, checkPause, 1)
-			if err == nil {
-				pause = checkPause
+			age := time.Since(began)
+			pause, starting = checkPause, starting && err != nil && age < quickStart
+			if starting {
+				pause = min(max(firstCheckPause, age/startShare), maxStartPause, checkPause)
 			}
 		}
 	}()

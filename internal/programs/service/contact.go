@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -17,13 +18,13 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/registry"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/source"
 	"github.com/cairn-kv/cairn/internal/wire/retry"
 )
 
-// This file has the first contact with the cluster, which may come long after the first start, and
-// follows the settings from then on.
+// This file has the first contact with the cluster, which may come long after the first start.
 
 const (
 	// The pause after a failure grows between these. Only a person can end a refusal.
@@ -44,21 +45,25 @@ type contact struct {
 func (d *driver) open(ctx context.Context) error {
 	if d.Follows {
 		d.copy.load()
-		d.guarded.Guard = rollout.NewGuard(d.copy.Fallbacks, d.copy.Cluster)
+		d.origin = d.copy.Origin()
 	}
-	startsAlone := len(d.Source.Prefixes) == 0 || d.copy.usable()
+	startsAlone := len(d.Source.Prefixes) == 0 || d.copy.Settings != nil
 	contacts, unreachable := make(chan contact), make(chan error, 1)
-	d.workers.Go(func() { d.contactUntilReached(contacts, unreachable) })
+	origin := d.origin
+	d.workers.Go(func() { d.contactUntilReached(origin, contacts, unreachable) })
 
 	first := d.awaitFirstContact(ctx, startsAlone, contacts, unreachable)
+	first.err = d.withRejection(ctx, first.err)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case first.err == nil:
-		d.copy.note(first.reading)
+		d.noteReading(first.reading)
+	case d.Refusal != nil:
+		return d.Refusal
 	case !startsAlone || !retry.IsTransient(first.err):
 		d.copy.removeIfRefused(first.err)
-		return first.err
+		return d.withoutCopy(first.err)
 	case d.Follows:
 		d.say("the cluster does not answer (%v), so the program starts with %s", first.err,
 			d.copy.describe())
@@ -66,27 +71,44 @@ func (d *driver) open(ctx context.Context) error {
 		d.say("the cluster does not answer (%v), so the instance will be registered later", first.err)
 	}
 
-	var newest *rollout.Settings
-	if first.err == nil {
-		newest = first.reading.Settings
-	}
-	if newest != nil && newest.Refusal != nil && !d.Follows {
-		return newest.Refusal
-	}
-	d.instance = rollout.New(d.instanceConfig(newest))
+	d.instance = rollout.New(d.instanceConfig(first))
 	if first.err == nil {
 		d.reached(first)
 	} else {
 		d.workers.Go(func() { d.awaitLaterContact(contacts) })
 	}
+	d.copy.touch()
 	d.step(rollout.Tick{})
 	return nil
 }
 
-func (d *driver) instanceConfig(newest *rollout.Settings) rollout.Config {
+// withRejection tells an outage from members that refuse the certificate. gRPC reports both alike.
+func (d *driver) withRejection(ctx context.Context, err error) error {
+	if !retry.IsTransient(err) || d.Rejection == nil {
+		return err
+	}
+	return cmp.Or(d.Rejection(ctx), err)
+}
+
+func (d *driver) withoutCopy(err error) error {
+	if d.Follows && retry.IsTransient(err) && d.copy.file.Path != "" {
+		return fmt.Errorf("%w, and %s has no local copy for these endpoints, this user and these "+
+			"prefixes", err, filepath.Dir(d.copy.file.Path))
+	}
+	return err
+}
+
+func (d *driver) instanceConfig(first contact) rollout.Config {
 	machine, _ := os.Hostname() // it is only for people
 	cfg := rollout.Config{Service: d.Listing != nil, External: d.Program == nil, Follows: d.Follows,
-		Newest: newest, Copy: d.copy.Fallbacks, Machine: machine, Process: rand.Text()[:10]}
+		Offline: first.err != nil, Copy: d.copy.Copy.Copy, Machine: machine,
+		Process: rand.Text()[:10]}
+	switch {
+	case d.Refusal != nil:
+		cfg.Newest = d.Source.Unread(0, d.Refusal)
+	case first.err == nil:
+		cfg.Newest = first.reading.Settings
+	}
 	if d.Listing != nil {
 		cfg.ShutdownDelay = d.Listing.ShutdownDelay
 	}
@@ -122,7 +144,7 @@ func (d *driver) awaitLaterContact(contacts <-chan contact) {
 		case <-d.ctx.Done():
 			return
 		}
-		switch {
+		switch next.err = d.withRejection(d.ctx, next.err); {
 		case next.err == nil:
 			d.post(func() {
 				d.say("the cluster answers again")
@@ -140,7 +162,9 @@ func (d *driver) awaitLaterContact(contacts <-chan contact) {
 }
 
 // contactUntilReached sends the result of each attempt.
-func (d *driver) contactUntilReached(contacts chan<- contact, unreachable chan<- error) {
+func (d *driver) contactUntilReached(
+	origin loss.Origin, contacts chan<- contact, unreachable chan<- error,
+) {
 	var next contact
 	for failures := 0; d.ctx.Err() == nil; failures++ {
 		next.err = nil
@@ -148,7 +172,7 @@ func (d *driver) contactUntilReached(contacts chan<- contact, unreachable chan<-
 			next.client, next.err = d.connect(unreachable)
 		}
 		if next.err == nil {
-			next.err = d.ask(&next)
+			next.err = d.ask(&next, origin)
 		}
 		select {
 		case contacts <- next:
@@ -157,16 +181,16 @@ func (d *driver) contactUntilReached(contacts chan<- contact, unreachable chan<-
 		if next.err == nil {
 			return
 		}
-		d.pause(next.err, failures)
+		pause(d.ctx, next.err, failures)
 	}
 }
 
-func (d *driver) pause(after error, failures int) {
+func pause(ctx context.Context, after error, failures int) {
 	longest := maxRefusalPause
 	if retry.IsTransient(after) {
 		longest = maxOutagePause
 	}
-	_ = clock.Sleep(d.ctx, clock.Backoff(firstPause, longest, failures)) // the caller sees the end
+	_ = clock.Sleep(ctx, clock.Backoff(firstPause, longest, failures)) // the caller sees the end
 }
 
 // connect reports at once if no endpoint accepts a connection. A call would wait for its timeout.
@@ -199,15 +223,16 @@ func (o outage) Error() string { return string(o) }
 func (o outage) GRPCStatus() *status.Status { return status.New(codes.Unavailable, string(o)) }
 
 // ask does all that the cluster may refuse.
-func (d *driver) ask(next *contact) (err error) {
-	read := d.guarded.Read
-	if d.ReadOnce != nil {
-		read = d.ReadOnce
+func (d *driver) ask(next *contact, origin loss.Origin) (err error) {
+	switch {
+	case len(d.Source.Prefixes) == 0:
+	case d.Follows:
+		next.reading, err = d.Source.ReadAfter(d.ctx, next.client, origin)
+	default:
+		next.reading, err = d.ReadOnce(d.ctx, next.client)
 	}
-	if len(d.Source.Prefixes) > 0 {
-		if next.reading, err = read(d.ctx, next.client); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
 	if l := d.Listing; l != nil {
 		ctx, cancel := context.WithTimeout(d.ctx, d.CallTimeout)
@@ -231,35 +256,10 @@ func (e listingError) Unwrap() error { return e.error }
 // reached begins all work that needs the cluster.
 func (d *driver) reached(c contact) {
 	d.client, d.entry = c.client, c.entry
-	if d.Follows {
-		d.workers.Go(d.followSettings)
-	}
 	if d.entry != nil {
 		d.address.Store(new(d.entry.Addr()))
 		d.records = newRecords(d)
-		d.workers.Go(d.records.follow)
 		d.announce()
 	}
-}
-
-func (d *driver) followSettings() {
-	failures := 0
-	for reading, err := range d.guarded.Follow(d.ctx, d.client) {
-		if err == nil {
-			failures = 0
-			d.post(func() {
-				d.copy.note(reading)
-				d.step(rollout.SettingsRead{Settings: reading.Settings})
-			})
-			continue
-		}
-		if failures == 0 && d.ctx.Err() == nil {
-			d.say("cannot read the settings, so the program keeps those that it has: %v", err)
-		}
-		if !retry.IsTransient(err) {
-			d.post(func() { d.copy.removeIfRefused(err) })
-			d.pause(err, failures)
-		}
-		failures++
-	}
+	d.beginSession()
 }

@@ -7,10 +7,10 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/cairn-kv/cairn/internal/base/connstate"
 	"github.com/cairn-kv/cairn/internal/programs/localcopy"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/source"
-	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 // copyKeeper keeps the local copy of an instance. No failure of it stops a program.
@@ -19,8 +19,6 @@ type copyKeeper struct {
 	file localcopy.File
 	say  func(format string, args ...any)
 
-	online  bool // the cluster has answered this process
-	saved   bool // this process has had settings to save
 	refused bool // the user may not read the settings, so there is no file
 	told    bool
 }
@@ -31,58 +29,36 @@ func (k *copyKeeper) load() {
 	k.tellOnce(err)
 }
 
-func (k *copyKeeper) usable() bool { return len(k.Fallbacks.Known) > 0 }
-
 func (k *copyKeeper) describe() string {
 	return fmt.Sprintf("the last good settings, of revision %d, which were saved %v ago",
-		k.Fallbacks.Known[0].Stamp.Revision, max(0, time.Since(k.Saved)).Round(time.Second))
+		k.Settings.Stamp.Change, max(0, time.Since(k.Saved)).Round(time.Second))
 }
 
-// note takes each reading of the cluster. One that lacks keys does not outdate the copy. But the
-// copy forgets its cluster, so that the next process does not take the loss for a deletion.
+// note takes each reading of the cluster. The file keeps where a loss has shown, so that the next
+// process does not take it for a deletion.
 func (k *copyKeeper) note(r source.Reading) {
-	if r.Settings == nil || !r.Settings.LacksKeys() {
-		k.confirm(r.At)
-		return
+	if k.refused || k.Noticed != r.Origin.Noticed {
+		k.refused, k.Noticed = false, r.Origin.Noticed
+		k.write()
 	}
-	outdated := k.refused || k.Cluster != 0
-	k.Cluster, k.refused = 0, false
-	if outdated && k.usable() {
+}
+
+func (k *copyKeeper) save(c rollout.Copy) {
+	k.Copy = localcopy.Copy{Copy: c, Saved: time.Now(), Noticed: k.Noticed}
+	k.write()
+}
+
+func (k *copyKeeper) write() {
+	if k.Settings != nil && !k.refused {
 		k.tellOnce(k.file.Save(k.Copy))
 	}
 }
 
-// confirm notes that the user has read the settings at a position.
-func (k *copyKeeper) confirm(at follow.Position) {
-	before := follow.Position{Cluster: k.Cluster}
-	if k.usable() {
-		before.Revision = k.Fallbacks.Known[0].Stamp.Revision
-	}
-	outdated := k.refused || k.Cluster != at.Cluster
-	k.Cluster, k.online, k.refused = at.Cluster, true, false
-	switch {
-	case k.saved && outdated:
-		k.save(k.Fallbacks)
-	case !k.saved && k.usable() && before.IsGone(at): // another cluster has these endpoints now
-		k.Fallbacks = rollout.Fallbacks{}
-		k.tellOnce(k.file.Remove())
-	}
-}
-
-func (k *copyKeeper) save(f rollout.Fallbacks) {
-	k.Fallbacks, k.saved = f, true
-	if k.online { // a start from the copy does not make it younger
-		k.Saved = time.Now()
-	}
-	if !k.refused {
-		k.tellOnce(k.file.Save(k.Copy))
-	}
-}
-
-// touch keeps the file of a program that runs for long from being removed.
+// touch keeps the file of a program that runs for long from being removed. It also writes a copy
+// that has come from the file of other endpoints.
 func (k *copyKeeper) touch() {
-	if k.saved && !k.refused && k.file.Touch() != nil {
-		k.tellOnce(k.file.Save(k.Copy))
+	if k.file.Touch() != nil {
+		k.write()
 	}
 }
 
@@ -91,7 +67,7 @@ func (k *copyKeeper) removeIfRefused(err error) {
 	_, ofListing := errors.AsType[listingError](err)
 	refused := errors.Is(err, rpctypes.ErrPermissionDenied) ||
 		errors.Is(err, rpctypes.ErrAuthFailed) || errors.Is(err, rpctypes.ErrUserEmpty) ||
-		errors.Is(err, rpctypes.ErrInvalidAuthToken)
+		errors.Is(err, rpctypes.ErrInvalidAuthToken) || errors.Is(err, connstate.ErrRejected)
 	if !refused || ofListing || k.refused {
 		return
 	}

@@ -8,7 +8,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/cairn-kv/cairn/internal/base/connstate"
 	"github.com/cairn-kv/cairn/internal/programs/localcopy"
+	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/source"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
@@ -21,36 +23,21 @@ func keeperWithFile(t *testing.T) *copyKeeper {
 	s := source.Source{Prefixes: []string{"app/"}}
 	k := &copyKeeper{file: localcopy.File{Path: filepath.Join(t.TempDir(), "copy"), Source: s},
 		say: t.Errorf}
-	settings := s.Settings(savedAt.Revision, [][]*mvccpb.KeyValue{{{Key: []byte("app/color")}}})
-	k.confirm(savedAt)
-	k.save(rollout.Fallbacks{Known: []*rollout.Settings{settings}, Good: settings})
+	k.save(rollout.Copy{
+		Settings: s.Settings(savedAt, 0, [][]*mvccpb.KeyValue{{{Key: []byte("app/color")}}})})
 	require.FileExists(t, k.file.Path)
 	return k
 }
 
-func TestACopyServesOnlyItsCluster(t *testing.T) {
-	for at, serves := range map[follow.Position]bool{
-		{Cluster: 1, Revision: 9}: true,
-		{Cluster: 2, Revision: 9}: false,
-		{Cluster: 1, Revision: 6}: false, // a new cluster may have the same ID
-	} {
-		next := copyKeeper{file: keeperWithFile(t).file, say: t.Errorf}
-		next.load()
-		next.confirm(at)
-		require.Equal(t, serves, next.usable(), at)
-		next.load()
-		require.Equal(t, serves, next.usable(), "the file, at %v", at)
-	}
-}
-
 func TestThereIsNoCopyWhileTheClusterRefuses(t *testing.T) {
-	for _, refusal := range []error{rpctypes.ErrPermissionDenied, rpctypes.ErrAuthFailed} {
+	for _, refusal := range []error{rpctypes.ErrPermissionDenied, rpctypes.ErrAuthFailed,
+		connstate.ErrRejected} {
 		k := keeperWithFile(t)
 		k.removeIfRefused(refusal)
-		k.save(k.Fallbacks)
+		k.save(k.Copy.Copy)
 		k.touch()
 		require.NoFileExists(t, k.file.Path)
-		k.confirm(savedAt)
+		k.note(source.Reading{})
 		require.FileExists(t, k.file.Path)
 	}
 }
@@ -64,13 +51,10 @@ func TestACopyOutlastsOtherErrors(t *testing.T) {
 
 func TestTheNextProcessKnowsOfALoss(t *testing.T) {
 	k, emptied := keeperWithFile(t), follow.Position{Cluster: savedAt.Cluster, Revision: 1}
-	lacking, err := rollout.NewGuard(k.Fallbacks, k.Cluster).
-		Check(k.file.Source.Settings(1, [][]*mvccpb.KeyValue{nil}), emptied, nil)
-	require.NoError(t, err)
-	k.note(source.Reading{Settings: lacking, At: emptied})
+	k.note(source.Reading{Origin: loss.Origin{Noticed: emptied}})
 
 	next := copyKeeper{file: k.file, say: t.Errorf}
 	next.load()
-	require.True(t, next.usable())
-	require.Zero(t, next.Cluster, "in its own cluster, a compaction may stand for a deletion")
+	require.Equal(t, emptied, next.Origin().Noticed, "a compaction must not turn it into a deletion")
+	require.Equal(t, savedAt, next.Origin().At)
 }

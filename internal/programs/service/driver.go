@@ -14,8 +14,8 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/registry"
+	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
-	"github.com/cairn-kv/cairn/internal/programs/source"
 )
 
 // driver belongs to the goroutine of Run. Other goroutines reach it through its inbox.
@@ -36,9 +36,13 @@ type driver struct {
 	entry   *registry.Entry
 	records *records
 
+	// session has the followers and the calls that belong to one history of the cluster.
+	session    context.Context
+	endSession context.CancelFunc
+	origin     loss.Origin // of the last settings without a loss
+
 	announced bool
 	copy      copyKeeper
-	guarded   source.Source // for the first contact, and then for the follower of the settings
 
 	stop       chan struct{}
 	checks     <-chan error
@@ -47,7 +51,7 @@ type driver struct {
 
 func newDriver(ctx context.Context, cfg Config) *driver {
 	d := &driver{Config: cfg, stopAsked: ctx.Done(), inbox: make(chan func()),
-		stopChecks: func() {}, guarded: cfg.Source}
+		stopChecks: func() {}, endSession: func() {}}
 	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	d.copy = copyKeeper{file: cfg.Copy, say: d.say}
 	d.address.Store(new(""))
@@ -107,9 +111,14 @@ func (d *driver) carryOut(action rollout.Action) {
 	case rollout.Write:
 		d.records.write(a)
 	case rollout.Recall:
-		d.workers.Go(func() { d.recall(a) })
+		session := d.session
+		d.workers.Go(func() { d.recall(session, a) })
+	case rollout.Confirm:
+		d.endSession() // its next reading would still have the old origin
+		d.origin = loss.Origin{}
+		d.workers.Go(func() { d.post(d.beginSessionAgain) })
 	case rollout.Save:
-		d.copy.save(a.Fallbacks)
+		d.copy.save(a.Copy)
 	case rollout.Say:
 		d.say("%s", a.Text)
 	case rollout.Exit:
@@ -137,7 +146,8 @@ func (d *driver) startProgram(settings *rollout.Settings) {
 			if result.Killed && d.stopAsked != nil { // after a stop, it is the command's result
 				d.say("the old program has ended: %s", result.Failure)
 			}
-			d.step(rollout.ProgramEnded{Failure: result.Failure})
+			d.step(rollout.ProgramEnded{Failure: result.Failure, Crashed: result.Crashed,
+				NotStarted: result.NotStarted})
 		})
 	})
 }
@@ -177,21 +187,4 @@ func (d *driver) withdraw() {
 		}
 		d.tell(rollout.Withdrawn{Err: err})
 	})
-}
-
-func (d *driver) recall(a rollout.Recall) {
-	found := make([]*rollout.Settings, len(a.Stamps))
-	for i, stamp := range a.Stamps {
-		if stamp == nil {
-			continue
-		}
-		ctx, cancel := context.WithTimeout(d.ctx, d.CallTimeout)
-		var err error
-		found[i], err = d.Source.Recall(ctx, d.client, stamp, a.Newest)
-		cancel()
-		if err != nil && d.ctx.Err() == nil {
-			d.say("cannot read the earlier settings of revision %d: %v", stamp.Revision, err)
-		}
-	}
-	d.tell(rollout.Recalled{Settings: found})
 }

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,12 +29,7 @@ const (
 	maxGatherPause = time.Second
 )
 
-var (
-	errChangedAgain = errors.New("the settings have changed again")
-	errUnchecked    = errors.New("the settings cannot be read")
-)
-
-// records reads the records of a service, and writes that of this instance.
+// records reads the keys of a service, and writes the record of this instance and the state.
 type records struct {
 	d      *driver
 	prefix string
@@ -42,6 +38,8 @@ type records struct {
 	// These belong to the goroutine of Run.
 	lease      client.LeaseID // of the record in the store; 0 if there is none
 	toldDenied bool
+	stateLease client.LeaseID // that is being renewed
+	stopRenew  context.CancelFunc
 
 	writing    chan struct{} // its one place is taken during a write, and guards the sessions
 	kept       *concurrency.Session
@@ -52,51 +50,73 @@ type records struct {
 func newRecords(d *driver) *records {
 	prefix := roster.Prefix(d.entry.Service())
 	return &records{d: d, prefix: prefix, key: prefix + d.entry.Addr(),
-		writing: make(chan struct{}, 1)}
+		writing: make(chan struct{}, 1), stopRenew: func() {}}
 }
 
 // follow gives the instance each new roster. One that takes no changes needs only its own keys.
-func (r *records) follow() {
+func (r *records) follow(session context.Context) {
 	d := r.d
 	keys := follow.Prefix(r.prefix)
 	if !d.Follows {
 		keys = follow.Range{From: r.key, To: r.key + roster.AliveSuffix + "\x00"}
 	}
 	f := source.RecordFollower(d.client, keys)
-	reader, failures := roster.Reader{Service: d.entry.Service()}, 0
-	for update, err := range f.Updates(client.WithRequireLeader(d.ctx)) {
+	reader, listed, failures := roster.Reader{Service: d.entry.Service()}, false, 0
+	for update, err := range f.Updates(client.WithRequireLeader(session)) {
 		switch {
-		case d.ctx.Err() != nil, retry.IsTransient(err):
+		case session.Err() != nil, retry.IsTransient(err):
 		case err != nil:
-			d.post(func() {
-				d.step(rollout.RosterDenied{Err: r.tellOfRefusal(err)})
-			})
-			d.pause(err, failures)
+			d.postIn(session, func() { d.step(rollout.RosterDenied{Err: r.tellOfRefusal(err)}) })
+			pause(session, err, failures)
 			failures++
+		case update.Listed && listed:
+			d.postIn(session, d.beginSessionAgain)
+			return
 		case update.Listed || len(update.Changes) > 0 || failures > 0:
-			failures = 0
-			read := rollout.RosterRead{Roster: source.ReadRecords(&reader, update),
-				Address: d.entry.Addr(), Listed: update.Listed}
-			d.post(func() {
+			listed, failures = true, 0
+			read := rollout.RosterRead{Roster: source.ReadRecords(&reader, update, f.Position()),
+				Address: d.entry.Addr()}
+			d.postIn(session, func() {
 				for _, c := range update.Changes {
 					if string(c.KV.Key) == r.key {
 						r.lease = client.LeaseID(c.KV.Lease)
 					}
 				}
+				r.renewState(client.LeaseID(read.Roster.Stored.Lease))
 				d.step(read)
 			})
-			r.gatherWrites(read.Roster)
+			r.gatherWrites(session, read.Roster)
 		}
 	}
 }
 
-// gatherWrites lets a bystander in a large service take several writes at once. Each roster costs
-// time for each instance, and only those at the turn need each one.
-func (r *records) gatherWrites(last *roster.Roster) {
-	if mine := last.Find(r.d.entry.Addr()); mine != nil && mine != last.Next && !mine.InTurn() {
-		pause := min(time.Duration(len(last.Entries))*pausePerEntry, maxGatherPause)
-		_ = clock.Sleep(r.d.ctx, pause) // the follower sees the end
+// gatherWrites lets an instance of a large service take several writes at once. Each roster costs
+// time for each instance, and only the leader needs each of them.
+func (r *records) gatherWrites(session context.Context, last *roster.Roster) {
+	mine := last.Find(r.d.entry.Addr())
+	if mine != nil && mine != last.Leader {
+		wait := min(time.Duration(len(last.Entries))*pausePerEntry, maxGatherPause)
+		_ = clock.Sleep(session, wait) // the follower sees the end
 	}
+}
+
+// renewState keeps the state for as long as an instance runs.
+func (r *records) renewState(lease client.LeaseID) {
+	if lease == r.stateLease {
+		return
+	}
+	r.stopRenew()
+	ctx, cancel := context.WithCancel(r.d.ctx)
+	r.stateLease, r.stopRenew = lease, cancel
+	c := r.d.client
+	r.d.workers.Go(func() {
+		for lease != client.NoLease && ctx.Err() == nil {
+			renewals, err := c.KeepAlive(ctx, lease)
+			for err == nil && <-renewals != nil {
+			}
+			_ = clock.Sleep(ctx, time.Minute) // after an outage. The loop sees the end
+		}
+	})
 }
 
 // tellOfRefusal returns the error with its remedy.
@@ -117,14 +137,18 @@ func (r *records) tellOfRefusal(err error) error {
 }
 
 func (r *records) write(w rollout.Write) {
-	d, lease := r.d, r.lease
-	r.writing <- struct{}{} // the last write has given its place back before its answer
+	d, session, lease := r.d, r.d.session, r.lease
 	d.workers.Go(func() {
-		ctx, cancel := context.WithTimeout(d.ctx, d.CallTimeout)
+		select {
+		case r.writing <- struct{}{}:
+		case <-session.Done(): // the last record keeps the place
+			return
+		}
+		ctx, cancel := context.WithTimeout(session, d.CallTimeout)
 		revision, err := r.put(ctx, w, lease)
 		cancel()
 		<-r.writing
-		d.post(func() {
+		d.postIn(session, func() {
 			denied := errors.Is(err, rpctypes.ErrPermissionDenied)
 			if denied {
 				err = r.tellOfRefusal(err)
@@ -134,32 +158,42 @@ func (r *records) write(w rollout.Write) {
 	})
 }
 
-// put returns the revision of the write, or 0 for a claim that is too late.
+// put returns the revision of the write, or 0 if another write has come first.
 func (r *records) put(ctx context.Context, w rollout.Write, lease client.LeaseID) (int64, error) {
-	c := r.d.client
-	var guards []client.Cmp
-	if w.Claim > 0 {
-		// The watch of the settings may lag, and the last turn may have ended after an undo.
-		now, err := r.d.Source.Read(ctx, c)
-		if err != nil {
-			return 0, errUnchecked // the follower of the settings tells the cause
-		}
-		if !now.Settings.Stamp.Same(w.Record.Wants) {
-			return 0, errChangedAgain
-		}
-		guards = append(guards,
-			client.Compare(client.ModRevision(r.prefix).WithPrefix(), "<", w.Claim+1))
-	}
-
 	if err := r.keepLeases(ctx, lease); err != nil {
 		return 0, err
 	}
+	c, stateKey := r.d.client, r.prefix+roster.StateName
+	var guards []client.Cmp
 	puts := []client.Op{client.OpPut(r.key, w.Record.Encode(), client.WithLease(r.kept.Lease()))}
 	if w.Revive || r.unattached {
 		puts = append(puts,
 			client.OpPut(r.key+roster.AliveSuffix, "", client.WithLease(r.alive.Lease())))
 	}
+	if w.Seen != nil {
+		guards = append(guards, client.Compare(client.ModRevision(stateKey), "=",
+			w.Seen.Stored.Modified))
+	}
+	var granted client.LeaseID
+	if w.State != nil {
+		if w.Seen.Stored.Lease == 0 {
+			grant, err := c.Grant(ctx, int64(roster.StateRetention.Seconds()))
+			if err != nil {
+				return 0, err
+			}
+			granted = grant.ID
+		}
+		guards = append(guards,
+			client.Compare(client.ModRevision(r.prefix).WithPrefix(), "<", w.Seen.At.Revision+1))
+		puts = append(puts, client.OpPut(stateKey, w.State.Encode(),
+			client.WithLease(cmp.Or(granted, client.LeaseID(w.Seen.Stored.Lease)))))
+	}
+
 	response, err := c.Txn(ctx).If(guards...).Then(puts...).Commit()
+	unused := errors.Is(err, rpctypes.ErrPermissionDenied) || (err == nil && !response.Succeeded)
+	if granted != client.NoLease && unused {
+		_, _ = c.Revoke(ctx, granted) // otherwise it expires
+	}
 	switch {
 	case errors.Is(err, rpctypes.ErrLeaseNotFound): // before the next renewal has shown it
 		r.kept.Orphan()

@@ -21,14 +21,19 @@ type Config struct {
 	Source  source.Source // without prefixes if it has no settings
 	Follows bool          // it takes each change of them
 	Copy    localcopy.File
-	// ReadOnce, if set, replaces Source.Read for an instance that takes no changes.
+	// ReadOnce reads the settings of an instance that takes no changes.
 	ReadOnce func(context.Context, *client.Client) (source.Reading, error)
+
+	// Refusal, if set, says why the program cannot start. Run only leaves a record of that.
+	Refusal error
 
 	// CheckPause is the time between two health checks: a second, unless a benchmark shortens it.
 	CheckPause time.Duration
 
 	// Connect makes a client that ends with ctx. It is called again after an outage.
 	Connect func(ctx context.Context) (*client.Client, error)
+	// Rejection, if set, tells after a failed contact whether the members refuse the connection.
+	Rejection func(ctx context.Context) error
 	// CallTimeout limits each call. ConnectTimeout is how long a program that can start without the
 	// cluster waits for it.
 	CallTimeout    time.Duration
@@ -46,9 +51,10 @@ type Program func(settings *rollout.Settings, stop <-chan struct{}, ended func()
 type Ending struct {
 	Failure string // such as "exit status 7"; empty for the exit code 0
 	Killed  bool   // it has outlasted its time to stop
-	// Crashed says that it has failed by itself, whatever stop came with it. A process manager stops
-	// this process because the kernel has killed the program, or because it hangs.
-	Crashed bool
+	// Crashed says that it has failed by itself, whatever stop came with it. A process manager
+	// stops this process because the kernel has killed the program, or because it hangs.
+	Crashed    bool
+	NotStarted bool
 }
 
 // Listing describes an instance of a service. See registry.Entry.

@@ -11,53 +11,60 @@ import (
 	"github.com/cairn-kv/cairn/internal/programs/declared"
 	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
-	"github.com/cairn-kv/cairn/internal/programs/roster"
 )
 
-// errForgotten says that the history of the cluster does not have some settings.
-var errForgotten = errors.New("the cluster does not have them any more")
+var errTooMany = errors.New("a prefix has too many keys or bytes")
 
-// Recall reads earlier settings from the history, with the user's own permissions. stamp has the
-// prefixes of the source. newest has the layers that have not changed since.
+// Recall reads the settings of a revision from the history, with the user's own permissions. They
+// are nil if the history does not have them any more.
 func (s Source) Recall(
-	ctx context.Context, c *client.Client, stamp *roster.Stamp, newest *rollout.Settings,
+	ctx context.Context, c *client.Client, revision int64, newest *rollout.Settings,
 ) (*rollout.Settings, error) {
-	keys := make([][]*mvccpb.KeyValue, len(s.Prefixes))
-	for i, l := range stamp.Layers {
+	all := make([][]*mvccpb.KeyValue, len(s.Prefixes))
+	for i, prefix := range s.Prefixes {
 		var err error
+		all[i], err = readAtOrAfter(ctx, c, prefix, revision)
 		switch {
-		case l.ID == unread:
-			err = errForgotten
-		case l == newest.Stamp.Layers[i]:
-			keys[i] = newest.Keys[i]
-		default:
-			keys[i], err = recallLayer(ctx, c, l, stamp.Revision)
-		}
-		if err != nil {
+		case errors.Is(err, errTooMany):
+			return s.Unread(revision, errTooLarge(err)), nil
+		case errors.Is(err, rpctypes.ErrPermissionDenied):
+			return s.Unread(revision, s.explain(err)), nil
+		case err != nil:
 			return nil, err
 		}
 	}
-	return s.Settings(stamp.Revision, keys), nil
+	return s.Past(revision, all, newest), nil
 }
 
-// recallLayer reads at the oldest revision that is left, if that of the stamp is compacted. Good
+// Past takes the keys of a revision, or of the oldest one that is left. It returns nil if they show
+// that they have changed in between.
+func (s Source) Past(
+	revision int64, all [][]*mvccpb.KeyValue, newest *rollout.Settings,
+) *rollout.Settings {
+	at := newest.At
+	at.Revision = revision
+	settings := s.Settings(at, 0, all)
+	if settings.Stamp.Change > revision {
+		return nil
+	}
+	if settings.Stamp.Same(newest.Stamp) && newest.Stamp.Change <= revision {
+		settings.Stamp.Change = max(settings.Stamp.Change, newest.Stamp.Change) // maybe a deletion
+	}
+	return settings
+}
+
+// readAtOrAfter reads at the oldest revision that is left, if the given one is compacted. Stable
 // settings are often much older than the history, and have changed only now.
-func recallLayer(
-	ctx context.Context, c *client.Client, l roster.Layer, revision int64,
+func readAtOrAfter(
+	ctx context.Context, c *client.Client, prefix string, revision int64,
 ) ([]*mvccpb.KeyValue, error) {
-	keys, err := readAt(ctx, c, l.Prefix, revision)
+	keys, err := readAt(ctx, c, prefix, revision)
 	if errors.Is(err, rpctypes.ErrCompacted) {
-		if revision, err = loss.OldestRevision(ctx, c, l.Prefix, revision); err == nil {
-			keys, err = readAt(ctx, c, l.Prefix, revision)
+		if revision, err = loss.OldestRevision(ctx, c, prefix, revision); err == nil {
+			keys, err = readAt(ctx, c, prefix, revision)
 		}
 	}
-	switch {
-	case errors.Is(err, rpctypes.ErrFutureRev), err == nil && roster.LayerOf(l.Prefix, keys) != l:
-		return nil, errForgotten
-	case err != nil:
-		return nil, err
-	}
-	return keys, nil
+	return keys, err
 }
 
 func readAt(
@@ -74,7 +81,7 @@ func readAt(
 		}
 		keys, bytes = append(keys, kv), bytes+len(kv.Key)+len(kv.Value)
 		if len(keys) > maxKeys || bytes > maxBytes {
-			return nil, errForgotten // no program has run with these
+			return nil, errTooMany
 		}
 	}
 	return queues.Settings(ctx, keys)

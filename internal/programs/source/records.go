@@ -19,14 +19,14 @@ func RecordFollower(c *client.Client, keys follow.Range) *follow.Follower {
 		MaxBytes: maxRecordBytes})
 }
 
-// ReadRecords returns the roster after an update.
-func ReadRecords(r *roster.Reader, update follow.Update) *roster.Roster {
+// ReadRecords returns the roster after an update, which has led to a position.
+func ReadRecords(r *roster.Reader, update follow.Update, at follow.Position) *roster.Roster {
 	for _, c := range update.Changes {
 		if c.Kind == follow.Put {
-			r.Put(c.KV.Key, c.KV.Value)
+			r.Put(c.KV)
 		} else {
-			r.Delete(c.KV.Key)
+			r.Delete(string(c.KV.Key))
 		}
 	}
-	return r.Roster(update.Revision)
+	return r.Roster(at)
 }

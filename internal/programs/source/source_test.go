@@ -37,7 +37,7 @@ func TestAQueueBelowAPrefixCountsForNoLimit(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorContains(t, bad.Settings.Refusal, "the settings are too large")
 
-	recalled, err := shop.Recall(t.Context(), c, good.Settings.Stamp, bad.Settings)
+	recalled, err := shop.Recall(t.Context(), c, good.Settings.Stamp.Revision, bad.Settings)
 	require.NoError(t, err)
 	require.Len(t, recalled.Keys[0], 1)
 }

@@ -26,7 +26,7 @@ func (f *fleet) runPrinted(refusal string) {
 	_, line, found := strings.Cut(refusal, ": cairn put ")
 	require.True(f.t, found, refusal)
 	line, _, _ = strings.Cut(line, "\n")
-	cmd := exec.Command("sh", "-c", `"$0" put `+line, process.Binary)
+	cmd := exec.Command("sh", "-c", `cairn() { "$0" "$@"; }; cairn put `+line, process.Binary)
 	cmd.Env = append(os.Environ(), "ETCDCTL_ENDPOINTS="+f.member.Client)
 	out, err := cmd.CombinedOutput()
 	require.NoError(f.t, err, "%s", out)

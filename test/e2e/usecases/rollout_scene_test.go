@@ -26,7 +26,7 @@ import (
 const colorServer = `
 import http.server, os, sys
 color = os.environ["COLOR"]
-print("started with", color + ".", flush=True)
+print("started with", color + ".", os.getpid(), flush=True)
 if color == "deadly":
     sys.exit(7)
 class Page(http.server.BaseHTTPRequestHandler):

@@ -84,21 +84,6 @@ func TestRolloutSurvivesAPowerCut(t *testing.T) {
 	require.Equal(t, []int{3, 0}, []int{f.startsWith("green"), f.startsWith("deadly")})
 }
 
-func TestRolloutHaltsForALateFailure(t *testing.T) {
-	f := newFleet(t, 2, quickly...)
-	f.put("config/color", "green")
-	f.output("services", "web", "--wait")
-	f.touch("poison-green")
-	f.awaitColor("blue", f.machines...)
-	require.Contains(t, f.awaitHalt(), "has answered with the status 503")
-
-	// Now the old settings fail, and the newest work, as after a new password.
-	f.touch("poison-blue")
-	require.NoError(t, os.Remove(filepath.Join(f.dir, "poison-green")))
-	f.awaitColor("green", f.machines...)
-	f.leasedKeys("web/", 2)
-}
-
 func TestRolloutPassesSickAndDrainedInstances(t *testing.T) {
 	f := newFleet(t, 3, quickly...)
 	sick, drained := f.machines[0], f.machines[1]
@@ -108,10 +93,11 @@ func TestRolloutPassesSickAndDrainedInstances(t *testing.T) {
 	drained.says("the instance is drained")
 
 	f.put("config/color", "green")
-	result := f.output("services", "web", "--wait")
-	require.Contains(t, result, sick.addr+" is unhealthy")
+	result := f.output("services", "web", "--wait", "--instances", "2")
+	require.Regexp(t, "has lost 1 instance.* "+sick.addr, result)
 	require.Contains(t, result, "on 2 healthy instances")
 	sick.says("started with green")
+	require.Contains(t, f.awaitHalt(), "has lost 1 instance")
 }
 
 func TestRolloutSaysWhatItWaitsFor(t *testing.T) {
@@ -160,7 +146,9 @@ func TestRolloutWithUsers(t *testing.T) {
 		"role grant-permission web readwrite web/ --prefix", "auth enable"} {
 		f.output(strings.Fields(line)...)
 	}
-	asRoot := func(line string) { f.output(strings.Fields(line + " --user root:r")...) }
+	asRoot := func(line string) {
+		f.output(strings.Fields(line + " --user root:r --dial-timeout " + testtime.Patience.String())...)
+	}
 	patient := []string{"--dial-timeout", testtime.Patience.String(), "--user", "ann:a"}
 
 	// Without the permission for the records, it serves, and keeps its settings.

@@ -33,7 +33,7 @@ func programKeys(jobs, others int, lease client.LeaseID) (puts []client.Op) {
 		r.Ended, r.Result = now, []string{"exit status 3", jobrecord.OK}[min(n%10, 1)]
 		puts = append(puts, client.OpPut(name+jobrecord.Suffix, r.Encode()))
 	}
-	record := roster.Record{State: roster.Healthy, Machine: "vm1", Since: now}.Encode()
+	record := roster.Record{Phase: roster.Serving, Machine: "vm1", Since: now}.Encode()
 	for n := range 5 * jobs {
 		service, address := fmt.Sprint("services/", n/10), fmt.Sprint("10.0.0.1:", n)
 		puts = append(puts, client.OpPut(roster.Prefix(service)+address, record, leased),

@@ -88,7 +88,7 @@ var leaseColumns = []column{
 		return fmt.Sprintf("%016x", p.Lease)
 	}},
 	{"TIME LEFT", func(p *inspectpb.Participant) string {
-		if p.Lease == 0 {
+		if p.Ttl == 0 {
 			return ""
 		}
 		left := (time.Duration(p.Left) * time.Millisecond).Round(time.Second)

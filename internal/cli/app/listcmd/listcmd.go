@@ -12,5 +12,5 @@ func Commands(s *frame.Session) []*cobra.Command {
 	locks := groupCommand(s, "locks",
 		"Lists locks and elections, with their holders and waiters in order", listLocks)
 	services := groupCommand(s, "services", "Lists services and their instances", listServices)
-	return []*cobra.Command{locks, withWait(s, services), listCommand(s)}
+	return []*cobra.Command{locks, withRollout(s, services), listCommand(s)}
 }

@@ -3,6 +3,7 @@ package listcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -26,7 +27,10 @@ const markReaction = 250 * time.Millisecond
 // row for an instance that serves, or wait until an address is gone.
 func listServices(ctx context.Context, a *frame.Session, c *client.Client, prefix string) error {
 	page, err := askGroups(ctx, c, inspectpb.CoordinationClient.Services, prefix)
-	if slices.ContainsFunc(page.GetGroups(), hasIdleMark) && a.Sleep(ctx, markReaction) == nil {
+	if errors.Is(err, errNoGroups) {
+		page, err = readServices(ctx, c, prefix)
+	} else if slices.ContainsFunc(page.GetGroups(), hasIdleMark) &&
+		a.Sleep(ctx, markReaction) == nil {
 		page, err = askGroups(ctx, c, inspectpb.CoordinationClient.Services, prefix)
 	}
 	if err != nil {
@@ -53,8 +57,21 @@ func listServices(ctx context.Context, a *frame.Session, c *client.Client, prefi
 	}
 	noteAmbiguous(a, page, "an election")
 	noteMarks(a, report.Services)
-	noteProblems(a, report.Problems)
+	noteProblems(a, problemsWithCommands(report.Services))
 	return err
+}
+
+// problemsWithCommands names the command that ends a halt.
+func problemsWithCommands(services []overview.Service) (problems []overview.Problem) {
+	for i := range services {
+		for _, p := range services[i].Problems() {
+			if p.Kind == overview.RolloutHalted {
+				p.Advice = haltAdvice(&services[i])
+			}
+			problems = append(problems, p)
+		}
+	}
+	return problems
 }
 
 func servicesAsJSON(listed *inspectpb.GroupsPage, report *overview.Report) (map[string]any, error) {

@@ -43,13 +43,15 @@ func (list listJSON) addresses() (addresses []string) {
 }
 
 // keysOf returns the keys and values of an instance whose process runs.
-func keysOf(service, address string, state roster.State, cause string) []string {
-	r := roster.Record{Machine: "vm-" + address[:1], State: state, Cause: cause,
+func keysOf(service, address string, phase roster.Phase, cause string) []string {
+	r := roster.Record{Machine: "vm-" + address[:1], Phase: phase, Cause: cause,
+		Reason: map[roster.Phase]roster.Reason{roster.Unhealthy: roster.ChecksFailed,
+			roster.Ended: roster.Stopped}[phase],
 		Since: time.Date(2027, 1, 5, 10, 0, 0, 0, time.UTC),
-		Runs:  &roster.Stamp{Revision: 7, Layers: []roster.Layer{{Prefix: "app/", ID: "1"}}}}
+		Runs:  &roster.Stamp{Change: 7, Layers: []roster.Layer{{Prefix: "app/", ID: "1"}}}}
 	key := roster.Prefix(service) + address
 	pairs := []string{key, r.Encode(), key + roster.AliveSuffix, ""}
-	if state == roster.Healthy {
+	if phase == roster.Serving {
 		pairs = append(pairs, service+"/"+address, `{"Addr":"`+address+`"}`)
 	}
 	return pairs
@@ -57,10 +59,10 @@ func keysOf(service, address string, state roster.State, cause string) []string 
 
 func TestOnlyServingAddressesAreInTheTable(t *testing.T) {
 	m := clitest.Start(t, addCommands)
-	m.Put(m.NewLease(), slices.Concat(keysOf("web", "a:1", roster.Healthy, ""),
+	m.Put(m.NewLease(), slices.Concat(keysOf("web", "a:1", roster.Serving, ""),
 		keysOf("web", "b:1", roster.Unhealthy, "503\x1b"),
-		keysOf("web", "c:1", roster.Ended, roster.CauseStopped),
-		keysOf("web", "d:1", roster.Healthy, "")[:2],
+		keysOf("web", "c:1", roster.Ended, "it was stopped"),
+		keysOf("web", "d:1", roster.Serving, "")[:2],
 		[]string{"web/e:1", `{"Addr":"e:1"}`})...)
 
 	stdout, stderr := m.Run(0, "", "services")
@@ -104,10 +106,10 @@ func TestInstancesBeyondThePageAreListed(t *testing.T) {
 	m := clitest.Start(t, addCommands)
 	var pairs []string
 	for i := range 1100 {
-		pairs = append(pairs, keysOf("a", fmt.Sprint("a:", i+1), roster.Healthy, "")...)
+		pairs = append(pairs, keysOf("a", fmt.Sprint("a:", i+1), roster.Serving, "")...)
 	}
 	for i := range mostGroups + 10 {
-		pairs = append(pairs, keysOf(fmt.Sprint("b", i), "b:1", roster.Healthy, "")...)
+		pairs = append(pairs, keysOf(fmt.Sprint("b", i), "b:1", roster.Serving, "")...)
 	}
 	putAll(m, m.NewLease(), pairs)
 	stdout, stderr := m.Run(0, "", "services")

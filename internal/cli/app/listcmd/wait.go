@@ -1,219 +1,187 @@
 package listcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
-	"github.com/cairn-kv/cairn/internal/programs/keylayout"
-	"github.com/cairn-kv/cairn/internal/programs/rollout"
+	"github.com/cairn-kv/cairn/internal/programs/overview"
 	"github.com/cairn-kv/cairn/internal/programs/roster"
 	"github.com/cairn-kv/cairn/internal/programs/source"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 	"github.com/cairn-kv/cairn/internal/wire/retry"
 )
 
-// doubtTimeout is how long a cause that often passes has to last before it ends the wait. An
-// instance that has lost its lease, or has just started, writes its record within that time.
-const doubtTimeout = 15 * time.Second
-
-// quietTimeout without news makes the command ask the cluster. A watch does not show an outage.
-const quietTimeout = 10 * time.Second
-
-// withWait gives the list of services the flag --wait.
-func withWait(a *frame.Session, list *cobra.Command) *cobra.Command {
-	wait := list.Flags().Bool("wait", false, "wait until all instances of this service run the "+
-		"newest settings, and fail if the rollout has halted")
-	runList := list.RunE
-	list.RunE = func(cmd *cobra.Command, args []string) error {
-		switch {
-		case !*wait:
-			return runList(cmd, args)
-		case len(args) != 1 || strings.Trim(args[0], "/") == "":
-			return frame.BadArgs("name one service, as in: %s services web --wait", a.ProgramName())
-		}
-		w := waiter{a: a, service: strings.TrimSuffix(args[0], "/")}
-		return a.WithCluster(cmd, frame.TextOnly, w.wait)
-	}
-	return list
-}
+const (
+	// quietTimeout without news makes the command ask the cluster. A watch does not show an outage.
+	quietTimeout = 10 * time.Second
+	// namePause is the time between two searches for a service that has no record yet.
+	namePause = time.Second
+	// These bound the keys of a service, at about 30,000 instances.
+	maxServiceKeys  = 60_000
+	maxServiceBytes = 64 << 20
+)
 
 // waiter is one run of "services --wait".
 type waiter struct {
-	a       *frame.Session
-	c       *client.Client
-	service string
+	a    *frame.Session
+	c    *client.Client
+	name string // as the user has given it
+	goal overview.Goal
 
-	newest map[string]roster.Layer // by prefix
-	readAt int64                   // the revision of the roster at that time
-	told   string
+	problemSince time.Time
+	told         string
 }
 
-type rosterOrError struct {
-	roster *roster.Roster
-	err    error
+// sight is a service at one revision, or why it is not known.
+type sight struct {
+	service overview.Service
+	at      follow.Position
+	err     error
 }
 
-func (w *waiter) wait(ctx context.Context, c *client.Client) error {
-	w.c = c
+func (w *waiter) wait(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(client.WithRequireLeader(ctx))
 	defer cancel()
-	rosters := make(chan rosterOrError)
-	go w.follow(ctx, rosters)
+	sights := make(chan sight)
+	go w.follow(ctx, sights)
 
-	var r *roster.Roster
-	var doubtEnds, retryAt <-chan time.Time
-	for doubted := false; ; {
+	var last *sight
+	for pause := quietTimeout; ; {
 		select {
-		case next := <-rosters:
-			if next.err != nil && (r == nil || !retry.IsTransient(next.err)) {
-				return w.explain(next.err)
+		case next := <-sights:
+			if next.err != nil && (last == nil || !retry.IsTransient(next.err)) {
+				return next.err
+			} else if next.err == nil {
+				last = &next
 			}
-			r = cmp.Or(next.roster, r)
-		case <-retryAt:
-		case <-time.After(quietTimeout):
-			w.newest = nil
-		case <-doubtEnds:
-			doubted = true
+		case <-time.After(pause):
+			w.goal.Newest = nil
 		case <-ctx.Done():
 			return errors.New("stopped before the end of the rollout")
 		}
+		if last == nil {
+			continue
+		}
 
-		p, err := w.judge(ctx, r)
-		retryAt = nil
+		p, err := w.judge(ctx, last)
+		pause = quietTimeout
 		switch {
 		case retry.IsTransient(err):
 			w.tell(fmt.Sprintf("The cluster does not answer: %v", err))
-			retryAt = time.After(time.Second)
+			pause, w.problemSince = time.Second, time.Time{}
 		case err != nil:
 			return err
-		case p.Complete():
-			return w.succeed(p)
-		case p.Err == nil:
-			doubtEnds, doubted = nil, false
-			w.tell(describe(p))
-		case !p.MayPass || doubted:
-			return w.failure(p)
-		case doubtEnds == nil:
-			doubtEnds = time.After(doubtTimeout)
+		case p.Reached:
+			return w.succeed(&last.service, p)
+		case w.patienceLeft(p) <= 0:
+			return w.failure(&last.service, p)
+		default:
+			pause = min(pause, w.patienceLeft(p))
+			w.tell(w.describe(p))
 		}
 	}
 }
 
-func (w *waiter) follow(ctx context.Context, rosters chan<- rosterOrError) {
-	reader := roster.Reader{Service: w.service}
-	records := source.RecordFollower(w.c, follow.Prefix(roster.Prefix(w.service)))
-	for update, err := range records.Updates(ctx) {
-		next := rosterOrError{err: err}
-		if err == nil {
-			next.roster = source.ReadRecords(&reader, update)
-		}
+func (w *waiter) patienceLeft(p overview.Progress) time.Duration {
+	if p.Err == nil {
+		w.problemSince = time.Time{}
+		return quietTimeout
+	}
+	if w.problemSince.IsZero() {
+		w.problemSince = time.Now()
+	}
+	return p.Patience - time.Since(w.problemSince)
+}
+
+// follow gives the service after each change of its keys.
+func (w *waiter) follow(ctx context.Context, sights chan<- sight) {
+	send := func(s sight) {
 		select {
-		case rosters <- next:
+		case sights <- s:
 		case <-ctx.Done():
-			return
 		}
+	}
+	var name string
+	for name == "" {
+		var err error
+		name, err = findService(ctx, w.a, w.c, w.name)
+		if name == "" {
+			send(sight{service: overview.Service{Name: w.name}, err: err})
+			if w.a.Sleep(ctx, namePause) != nil {
+				return
+			}
+		}
+	}
+
+	view := overview.New()
+	isOther := func(kv *mvccpb.KeyValue) bool { return !overview.IsOfService(overview.KeyOf(kv)) }
+	f := w.c.Follower(follow.Config{MaxKeys: maxServiceKeys, MaxBytes: maxServiceBytes,
+		Ranges: []follow.Range{follow.Prefix(roster.Prefix(name)), follow.Prefix(name + "/")},
+		Skip:   isOther})
+	for update, err := range f.Updates(ctx) {
+		view.Apply(update)
+		next := sight{service: overview.Service{Name: name}, at: f.Position(),
+			err: explainAccess(err, "read", name+"/", roster.Prefix(name))}
+		for _, s := range view.At(time.Now()).Services {
+			if s.Name == name {
+				next.service = s
+			}
+		}
+		send(next)
 	}
 }
 
 // judge reads the settings again before it gives a result. So a long rollout costs few calls.
-func (w *waiter) judge(ctx context.Context, r *roster.Roster) (p rollout.Progress, _ error) {
-	known := !slices.ContainsFunc(prefixesOf(r), func(prefix string) bool {
-		return w.newest[prefix].ID == ""
-	})
-	if known && !w.anyWantsOther(r) {
-		p = rollout.ProgressOf(r, w.newest)
-		if p.Err == nil && !p.Complete() {
+func (w *waiter) judge(ctx context.Context, s *sight) (overview.Progress, error) {
+	w.goal.At = s.at
+	prefixes := s.service.Prefixes()
+	unread := func(prefix string) bool { return w.goal.Newest[prefix] == nil }
+	if !slices.ContainsFunc(prefixes, unread) && !s.service.HasNewsFor(w.goal) {
+		if p := s.service.Progress(w.goal); !p.Reached && p.Err == nil {
 			return p, nil
 		}
 	}
 
-	newest := map[string]roster.Layer{}
-	for _, prefix := range prefixesOf(r) {
+	newest := map[string]*roster.Stamp{}
+	for _, prefix := range prefixes {
 		now, err := source.Source{Prefixes: []string{prefix}}.Read(ctx, w.c)
 		if err != nil {
-			return p, err
+			return overview.Progress{}, err
 		}
 		if refusal := now.Settings.Refusal; refusal != nil {
-			return p, fmt.Errorf("the rollout has halted: %w", refusal)
+			return overview.Progress{}, fmt.Errorf("the rollout has halted: %w", refusal)
 		}
-		newest[prefix] = now.Settings.Stamp.Layers[0]
+		newest[prefix] = now.Settings.Stamp
 	}
-	w.newest, w.readAt = newest, r.Revision
-	p = rollout.ProgressOf(r, newest)
-	if !p.Complete() && len(r.Entries) > 0 {
-		return p, nil
-	}
-
-	stranger, err := w.listedWithoutRecord(ctx, r)
-	if stranger != "" {
-		p.MayPass, p.Err = true, fmt.Errorf("nobody knows the settings of %s, because it has no "+
-			"record. It needs `%s run` of this release, and the permission readwrite for %q",
-			words.Shown(stranger), w.a.ProgramName(), roster.Prefix(w.service))
-	}
-	return p, err
+	w.goal.Newest = newest
+	return s.service.Progress(w.goal), nil
 }
 
-// anyWantsOther reports whether an instance has seen a change since the settings were read.
-func (w *waiter) anyWantsOther(r *roster.Roster) bool {
-	return slices.ContainsFunc(r.Entries, func(e *roster.Entry) bool {
-		return e.Live() && e.Wants != nil && e.Wants.Revision > w.readAt
-	})
-}
-
-func prefixesOf(r *roster.Roster) (prefixes []string) {
-	for _, e := range r.Entries {
-		if e.Live() && e.Runs != nil {
-			for _, l := range e.Runs.Layers {
-				prefixes = append(prefixes, l.Prefix)
-			}
-		}
+// describe is for a wait that goes on.
+func (w *waiter) describe(p overview.Progress) string {
+	so := fmt.Sprintf("The newest settings run on %d of %s.", p.Serving,
+		words.Counted(int64(max(p.Running, w.goal.Instances)), "instance"))
+	switch in := p.Awaited; {
+	case in != nil && in.Cause != "":
+		return words.Shown(fmt.Sprintf("%s Waiting for %s on %s: %s.", so, in.Address, in.Machine,
+			in.Cause))
+	case in != nil:
+		return words.Shown(fmt.Sprintf("%s Waiting for %s on %s.", so, in.Address, in.Machine))
+	case p.Err != nil:
+		return w.told
+	case p.Running < w.goal.Instances:
+		return so + " Waiting for more instances."
 	}
-	slices.Sort(prefixes)
-	return slices.Compact(prefixes)
-}
-
-// listedWithoutRecord returns an instance that callers find, and that does not say what it runs.
-func (w *waiter) listedWithoutRecord(ctx context.Context, r *roster.Roster) (string, error) {
-	for kv, err := range w.c.Prefix(ctx, w.service+"/") {
-		if errors.Is(err, rpctypes.ErrPermissionDenied) {
-			return "", fmt.Errorf("%w: the user must be allowed to read %q", err, w.service+"/")
-		} else if err != nil {
-			return "", err
-		}
-		in, ok := keylayout.InstanceOf(string(kv.Key), string(kv.Value), kv.Lease)
-		if !ok || in.Service != w.service {
-			continue
-		}
-		address := in.Addresses[0]
-		if _, hostPort, isURL := strings.Cut(address, "://"); isURL {
-			address = hostPort
-		}
-		if e := r.Find(address); e == nil || !e.Live() {
-			return address, nil
-		}
-	}
-	return "", nil
-}
-
-// describe is for a rollout that goes on.
-func describe(p rollout.Progress) string {
-	awaited := p.Awaited.Address + " on " + p.Awaited.Machine
-	if p.Awaited.Cause != "" {
-		awaited += ": " + p.Awaited.Cause
-	}
-	return fmt.Sprintf("The newest settings run on %d of %s. Waiting for %s.", p.Done,
-		words.Counted(int64(p.Done+p.Pending+len(p.Sick)), "instance"), words.Shown(awaited))
+	return so + " Waiting until they are stable."
 }
 
 func (w *waiter) tell(news string) {
@@ -223,32 +191,37 @@ func (w *waiter) tell(news string) {
 	w.told = news
 }
 
-func (w *waiter) succeed(p rollout.Progress) error {
-	for _, e := range p.Sick {
-		w.a.Note("%s is unhealthy, also with other settings: %s", words.Shown(e.Address),
-			words.Shown(e.Cause))
+func (w *waiter) succeed(s *overview.Service, p overview.Progress) error {
+	for _, problem := range s.Problems() {
+		w.a.Note("%s %s", problem.Text, problem.Advice)
 	}
-	_, err := fmt.Fprintf(w.a.Stdout, "%s has the newest settings on %s.\n", words.Shown(w.service),
-		words.Counted(int64(p.Done), "healthy instance"))
+	_, err := fmt.Fprintf(w.a.Stdout, "%s has the newest settings on %s.\n", words.Shown(s.Name),
+		words.Counted(int64(p.Serving), "healthy instance"))
 	return err
 }
 
-func (w *waiter) failure(p rollout.Progress) error {
-	if _, halted := errors.AsType[*roster.Failure](p.Err); halted {
-		return fmt.Errorf("%w\nCorrect the settings, or undo the change. To try the same values "+
-			"again, put one of the keys again", p.Err)
+func (w *waiter) failure(s *overview.Service, p overview.Progress) error {
+	_, halted := errors.AsType[*roster.Halt](p.Err)
+	switch {
+	case halted:
+		return fmt.Errorf("%w\n%s", p.Err, haltAdvice(s))
+	case errors.Is(p.Err, overview.ErrNoInstance):
+		return fmt.Errorf("%w as %q: give the name of --service. `%s services` lists the names", p.Err,
+			s.Name, w.a.ProgramName())
+	case s.Lost > 0 && p.Patience > 0:
+		return fmt.Errorf("%w\n%s", p.Err, s.Problems()[0].Advice)
 	}
-	if errors.Is(p.Err, rollout.ErrNoInstance) {
-		return fmt.Errorf("%w as %q: give the whole name, as the list of services shows it", p.Err,
-			w.service)
-	}
-	return errors.New(words.Shown(p.Err.Error()))
+	return p.Err
 }
 
-func (w *waiter) explain(err error) error {
+func haltAdvice(s *overview.Service) string {
+	return s.Halt.Advice(words.Shown(fmt.Sprint(words.Cairn("services", s.Name, "--retry"))))
+}
+
+func explainAccess(err error, verb string, prefixes ...string) error {
 	switch {
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
-		return fmt.Errorf("%w: the user must be allowed to read %q", err, roster.Prefix(w.service))
+		return fmt.Errorf("%w: the user must be allowed to %s each of %q", err, verb, prefixes)
 	case errors.Is(err, rpctypes.ErrUserEmpty):
 		return fmt.Errorf("%w: give --user", err)
 	}

@@ -108,7 +108,8 @@ func (o *options) refuseLoss(
 ) error {
 	for i, folder := range o.folders {
 		all, settings := r.All[len(o.prefixes)+i], r.Settings.Keys[len(o.prefixes)+i]
-		if err := folder.RefuseLoss(a, all, settings, r.Present, loss.HistoryOf(ctx, c)); err != nil {
+		if err := folder.RefuseLoss(a, all, settings, r.Present,
+			loss.HistoryOf(ctx, c)); err != nil {
 			return err
 		}
 	}

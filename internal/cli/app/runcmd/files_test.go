@@ -5,14 +5,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 func TestEachChangeOfAFileHasAnEffect(t *testing.T) {
 	o := options{program: []string{"env"}, prefixes: []string{"env"}, files: []string{"app=dir"}}
 	require.NoError(t, o.parseFiles())
 	examine := func(key, value string) (string, error) {
-		s := o.source().Settings(1, [][]*mvccpb.KeyValue{
-			{{Key: []byte("env/a")}}, {{Key: []byte(key), Value: []byte(value)}}})
+		s := o.source().Settings(follow.Position{Revision: 1}, 0,
+			[][]*mvccpb.KeyValue{
+				{{Key: []byte("env/a")}}, {{Key: []byte(key), Value: []byte(value)}}})
 		return s.Effect, s.Refusal
 	}
 	effects := map[string]bool{}

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
 func TestMistakesInTheArguments(t *testing.T) {
@@ -62,7 +64,8 @@ func TestAllowPassesAVariableOnToTheProgram(t *testing.T) {
 		cmd := &cobra.Command{}
 		o.addFlags(cmd.Flags())
 		require.NoError(t, cmd.ParseFlags(strings.Fields("--env a "+flags)))
-		settings := o.source().Settings(1, [][]*mvccpb.KeyValue{keys})
+		settings := o.source().Settings(follow.Position{Revision: 1}, 0,
+			[][]*mvccpb.KeyValue{keys})
 		if want != "" {
 			require.ErrorContains(t, settings.Refusal, want)
 			continue

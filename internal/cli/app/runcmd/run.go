@@ -36,9 +36,8 @@ list before it is stopped. Without a program, the command checks one that runs b
 SIGHUP, SIGUSR1 and SIGUSR2 reach the program.
 
 With --watch, a change of the keys restarts the program. The instances of a service
-restart one after the other. If the program fails with the change, it goes back to the
-last good settings, and the rollout halts. It also starts with those while the cluster
-is down.`,
+restart in turns. If one fails before the change is stable, it goes back, and the rollout
+halts. While the cluster is down, the program starts with the last stable settings.`,
 		Example: `  cairn run --env shop/common --env shop/prod -- python3 server.py
   cairn run --service web --addr :8080 --health /healthz -- python3 server.py
   cairn run --service web --addr :8080 --env shop/prod --watch -- python3 server.py`,
@@ -49,10 +48,12 @@ is down.`,
 			}
 			if len(args) > 0 {
 				if _, err := supervise.Find(args[0]); err != nil {
+					o.recordFailedStart(a, cmd, err)
 					return frame.WithCode(supervise.NotStarted(err).Code, err)
 				}
 			}
 			if err := o.identity.Load(); err != nil {
+				o.recordFailedStart(a, cmd, err)
 				return o.notStarted(err)
 			}
 			o.environ = supervise.HideCredentials(a.Environ)

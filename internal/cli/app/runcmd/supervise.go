@@ -8,10 +8,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/connstate"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
@@ -19,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/service"
 	"github.com/cairn-kv/cairn/internal/programs/source"
+	"github.com/cairn-kv/cairn/internal/wire/retry"
 )
 
 // supervise stays beside the program, to list it or to restart it.
@@ -32,6 +33,7 @@ func (o *options) supervise(a *frame.Session, cmd *cobra.Command) error {
 	if o.watch {
 		defer o.releaseFolders()
 		if err := o.claimFolders(); err != nil {
+			o.recordFailedStart(a, cmd, err)
 			return o.notStarted(err)
 		}
 	}
@@ -42,10 +44,10 @@ func (o *options) supervise(a *frame.Session, cmd *cobra.Command) error {
 		cfg.Program = func(s *rollout.Settings, stop <-chan struct{}, ended func()) service.Ending {
 			result = program(s, stop, ended)
 			return service.Ending{Failure: result.Failure, Killed: result.Killed,
-				Crashed: result.Crashed}
+				Crashed: result.Crashed, NotStarted: result.NotStarted}
 		}
 	} else {
-		_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // no program would tell systemd
+		signals.TellReady("") // no program would tell systemd
 	}
 
 	err = a.WithClient(cmd, nil, func(ctx context.Context, _ *client.Client) error {
@@ -63,6 +65,21 @@ func (o *options) supervise(a *frame.Session, cmd *cobra.Command) error {
 	return nil
 }
 
+// recordFailedStart lets the report of a service show why an instance is missing.
+func (o *options) recordFailedStart(a *frame.Session, cmd *cobra.Command, cause error) {
+	if o.service == "" {
+		return
+	}
+	cluster, err := a.Configure(cmd, frame.TextOnly)
+	if err != nil {
+		return // the user learns the first cause
+	}
+	cfg := o.instance(a, *cluster)
+	cfg.Source, cfg.Follows, cfg.Refusal = source.Source{}, false, cause
+	cfg.Say = func(string, string) {}
+	_ = service.Run(cmd.Context(), cfg) // it returns the cause
+}
+
 func (o *options) instance(a *frame.Session, cluster client.Config) service.Config {
 	cfg := service.Config{Source: o.source(), Follows: o.watch, CallTimeout: a.Timeout(),
 		ConnectTimeout: a.DialTimeout()}
@@ -75,6 +92,9 @@ func (o *options) instance(a *frame.Session, cluster client.Config) service.Conf
 		}
 		return c, err
 	}
+	cfg.Rejection = func(ctx context.Context) error {
+		return connstate.Rejection(ctx, cluster.Endpoints, cluster.TLS)
+	}
 	cfg.Say = func(_, text string) { a.Note("%s run: %s", a.ProgramName(), text) }
 	if o.watch {
 		owner := localcopy.Owner{Endpoints: cluster.Endpoints, User: userOf(cluster),
@@ -82,7 +102,11 @@ func (o *options) instance(a *frame.Session, cluster client.Config) service.Conf
 		cfg.Copy = localcopy.Of(a.Env, owner, cfg.Source)
 	} else {
 		cfg.ReadOnce = func(ctx context.Context, c *client.Client) (source.Reading, error) {
-			return o.readOnce(ctx, a, c)
+			r, err := o.readOnce(ctx, a, c)
+			if err != nil && r.Settings != nil && !retry.IsTransient(err) {
+				r.Settings.Refusal, err = err, nil // so that the record has the loss
+			}
+			return r, err
 		}
 	}
 	if o.service != "" {

@@ -1,0 +1,70 @@
+package connstate
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"time"
+)
+
+// rejectionWait limits the handshake, and the wait for an alert that follows it in TLS 1.3.
+const rejectionWait = 2 * time.Second
+
+// ErrRejected says that the members answer, but do not accept the client's certificate.
+var ErrRejected = errors.New("the members reject the client's certificate")
+
+// Rejection returns ErrRejected if an endpoint refuses the handshake, and no other one accepts it.
+// gRPC does not tell: it often sees only that the connection is closed.
+func Rejection(ctx context.Context, endpoints []string, cfg *tls.Config) error {
+	results := make(chan error, len(endpoints))
+	for _, endpoint := range endpoints {
+		go func() { results <- shakeHands(ctx, endpoint, cfg) }()
+	}
+	var rejection error
+	for range endpoints {
+		err := <-results
+		if err == nil {
+			return nil
+		}
+		if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
+			rejection = fmt.Errorf("%w (%v): give a valid one with --cert and --key", ErrRejected,
+				alert.Err)
+		}
+	}
+	return rejection
+}
+
+// shakeHands returns nil for an endpoint that does not object.
+func shakeHands(ctx context.Context, endpoint string, cfg *tls.Config) error {
+	network := "tcp"
+	scheme, address, hasScheme := strings.Cut(endpoint, "://")
+	switch {
+	case !hasScheme && cfg != nil:
+		address = endpoint
+	case scheme == "unixs":
+		network = "unix"
+	case scheme != "https":
+		return errors.ErrUnsupported
+	default:
+		address = strings.TrimSuffix(address, "/")
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, rejectionWait)
+	defer cancel()
+	dialer := tls.Dialer{Config: cmp.Or(cfg, &tls.Config{})}
+	conn, err := dialer.DialContext(ctx, network, address)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	_ = conn.SetReadDeadline(time.Now().Add(rejectionWait)) // a closed connection fails the read
+	if _, err = conn.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil
+	}
+	return err
+}
