@@ -44,7 +44,7 @@ PYTHON
 	eventually quietly each 4 'systemctl is-active basic.target'
 	each 4 'apt-get -qq install -y /src/cairn-client_*_amd64.deb >/dev/null; mkdir /opt/orders'
 	scp server 10.0.0.4:/opt/orders
-	for step in 'cluster client' age-keygen useradd; do
+	for step in 'prod orders' 'age-keygen -o' useradd 'prod ci'; do
 		commands=$(printed application "$step")
 		eval "$commands" </dev/null
 	done
@@ -56,8 +56,14 @@ PYTHON
 	serves 'db.internal correct horse'
 	each 4 'systemctl reload orders'
 	eventually quietly each 4 'journalctl -u orders | grep reloaded'
-	eval "$(printed application db2)" </dev/null
-	serves 'db2.internal correct horse'
+	(
+		# shellcheck source=/dev/null
+		. prod/clients/ci/client.env
+		for step in db2 --retry 'for machine' battery; do
+			eval "$(printed application "$step")" </dev/null
+		done
+	)
+	serves 'db2.internal battery staple'
 	unit_is NRestarts 0
 	each 4 'systemctl stop orders'
 	unit_is Result success
@@ -66,7 +72,7 @@ PYTHON
 	kill $member
 	wait $member || true
 	each 4 'systemctl start orders'
-	eventually quietly serves 'db2.internal correct horse'
+	eventually quietly serves 'db2.internal battery staple'
 	each 4 'systemctl stop orders'
 	start_member
 
@@ -78,9 +84,11 @@ PYTHON
 	podman build -q --network none -t orders image
 	printed application 'docker run' | bash -ex
 	eventually quietly is_listed
-	serves 'db2.internal correct horse'
+	serves 'db2.internal battery staple'
 	podman stop orders
 	test -z "$(cairn get orders/ --prefix)"
+	eval "$(printed application 'systemctl disable')" </dev/null
+	test "$(cairn services 2>&1)" = 'No services were found.'
 	kill $member
 	ip link del orders
 )
