@@ -42,7 +42,9 @@ func Read(file, maker string) ([]age.Identity, error) {
 
 // parse takes one line at a time, because the errors of age may quote a key.
 func parse(text []byte, file, maker string) (keys []age.Identity, _ error) {
-	for i, line := range strings.Split(string(TrimLines(text)), "\n") {
+	// If lines end with CR alone, the first comment would hide all keys.
+	lines := strings.ReplaceAll(string(TrimLines(text)), "\r", "\n")
+	for i, line := range strings.Split(lines, "\n") {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}

@@ -26,8 +26,10 @@ func TestBothKindsOfKeysAsEditorsSaveThem(t *testing.T) {
 	text := "# a comment\r\n" + hybrid.String() + " \r\n\r\n\t" + classic.String()
 	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
 	require.NoError(t, err)
+	onlyCR := strings.ReplaceAll(strings.Replace(text, "\t", "", 1), " \r\n", "\r")
+	onlyCR = strings.ReplaceAll(onlyCR, "\n", "")
 
-	for _, saved := range []string{text, "\ufeff" + text, wide} {
+	for _, saved := range []string{text, "\ufeff" + text, wide, onlyCR} {
 		keys, err := read(t, saved)
 		require.NoError(t, err)
 		var public []string
