@@ -100,7 +100,7 @@ func Published() Plan {
 	p.Settle, p.Slow = time.Second, 500*time.Millisecond
 	p.Keys, p.Events = 100_000, 250
 	p.Spared, p.Paced = 1, 10*time.Second
-	p.Fleet = 100 // a change of 500 instances takes nine minutes
+	p.Fleet = 100 // the rows of more instances take minutes
 	p.Idle, p.JavaWarm = 4*time.Second, 20*time.Second
 	p.Limit, p.SkipPlain = p.Light+time.Minute, true
 	return p

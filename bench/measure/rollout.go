@@ -30,6 +30,9 @@ const (
 	quickChecks   = 50 * time.Millisecond
 	provingChecks = 5
 	fleetTTL      = 10 * time.Second
+	// The time is measured with the checks and the --shutdown-delay that users get.
+	largestTimedFleet = 300
+	shutdownDelay     = 3 * time.Second
 )
 
 func rolloutScene(p *Plan) *scene {
@@ -37,10 +40,23 @@ func rolloutScene(p *Plan) *scene {
 	for _, n := range []int{p.Fleet / 10, p.Fleet} {
 		add := func(work string, f fleetWork, calls float64) {
 			s.rows = append(s.rows, row{work: fmt.Sprintf("rollout: "+work, n), once: true,
-				measure: withFleet(n, f).measure, targets: targets{never(report.Calls, calls)}})
+				measure: withFleet(fleet{size: n}, f).measure,
+				targets: targets{never(report.Calls, calls)}})
 		}
 		add("a change reaches %d instances", changeFleet, float64(maxRolloutCalls*n))
 		add("%d instances are idle", idleFleet, 0)
+	}
+	if p.Fleet < largestTimedFleet { // each of these rows takes a minute
+		return s
+	}
+	for _, n := range []int{3, 10, 30, largestTimedFleet} {
+		seconds := 55.0
+		if n == 3 {
+			seconds = 32
+		}
+		s.rows = append(s.rows, row{work: fmt.Sprintf("rollout: the time for %d instances", n),
+			once: true, measure: withFleet(fleet{size: n, atRealPace: true}, timeFleet).measure,
+			targets: targets{never(report.Time, seconds)}})
 	}
 	return s
 }
@@ -49,16 +65,17 @@ func rolloutScene(p *Plan) *scene {
 // own client. Their programs do nothing.
 type fleet struct {
 	*subject
-	admin  *client.Client
-	size   int
-	starts atomic.Int64
+	admin      *client.Client
+	size       int
+	atRealPace bool
+	starts     *atomic.Int64
 }
 
 type fleetWork func(context.Context, *fleet) (report.Sample, error)
 
-func withFleet(size int, work fleetWork) archiveWork {
+func withFleet(plan fleet, work fleetWork) archiveWork {
 	return func(ctx context.Context, a *site) (_ report.Sample, err error) {
-		f := &fleet{size: size}
+		f := &fleet{size: plan.size, atRealPace: plan.atRealPace, starts: new(atomic.Int64)}
 		if f.subject, err = a.start(ctx, 1); err != nil {
 			return nil, err
 		}
@@ -76,7 +93,7 @@ func withFleet(size int, work fleetWork) archiveWork {
 			stop()
 			err = errors.Join(err, group.Wait())
 		}()
-		for i := range size {
+		for i := range f.size {
 			group.Go(func() error {
 				return service.Run(running, f.instance(a.dir, i))
 			})
@@ -97,17 +114,22 @@ func (f *fleet) instance(dir string, i int) service.Config {
 	settings := source.Source{Prefixes: []string{"fleet/"}, Examine: color}
 	var checks atomic.Int64 // of the present program
 	check := func(ctx context.Context) error {
-		if checks.Add(1) > provingChecks { // the others leave the cores to the one that restarts
+		// The others leave the cores to those that restart.
+		if checks.Add(1) > provingChecks && !f.atRealPace {
 			return clock.Sleep(ctx, time.Second)
 		}
 		return nil
 	}
 	healthy := func(string) (service.Check, error) { return check, nil }
-	return service.Config{Source: settings, Follows: true, CheckPause: quickChecks,
+	checkPause, delay := quickChecks, time.Duration(0)
+	if f.atRealPace {
+		checkPause, delay = 0, shutdownDelay
+	}
+	return service.Config{Source: settings, Follows: true, CheckPause: checkPause,
 		CallTimeout: startLimit, ConnectTimeout: startLimit, Say: func(string, string) {},
 		Copy: localcopy.File{Path: filepath.Join(dir, "copies", fmt.Sprint(i)), Source: settings},
 		Listing: &service.Listing{Name: "web", Addr: fmt.Sprintf("web-%d:80", i), TTL: fleetTTL,
-			Check: healthy},
+			Check: healthy, ShutdownDelay: delay},
 		Connect: func(ctx context.Context) (*client.Client, error) {
 			return client.New(client.Config{Endpoints: []string{f.Addr}, Context: ctx,
 				Log: slog.New(slog.DiscardHandler)})
@@ -176,6 +198,12 @@ func changeFleet(ctx context.Context, f *fleet) (report.Sample, error) {
 		}
 		return f.awaitRollout(ctx)
 	})
+}
+
+func timeFleet(ctx context.Context, f *fleet) (report.Sample, error) {
+	began := time.Now()
+	_, err := changeFleet(ctx, f)
+	return report.Sample{report.Time: time.Since(began).Seconds()}, err
 }
 
 func idleFleet(ctx context.Context, f *fleet) (report.Sample, error) {

@@ -23,7 +23,8 @@ func TestARejectedCertificateIsNoOutage(t *testing.T) {
 		args := append([]string{"run", "--endpoints", "https://" + s.address, "--cacert",
 			s.dir + "/m1/ca.crt", "--service", "web", "--addr", "127.0.0.1:1"}, flags...)
 		if site != nil { // both certificates have the same name, and so the same local copy
-			args = append(args, "--cert", site.dir+"/admin.crt", "--key", site.dir+"/admin.key")
+			args = append(args, "--cert", site.dir+"/clients/root/client.crt",
+				"--key", site.dir+"/clients/root/client.key")
 		}
 		cmd := exec.Command(process.Binary, append(args, "--", "echo", "begun")...)
 		cmd.Env = append(os.Environ(), "XDG_STATE_HOME="+state)
