@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/client/queue"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -95,6 +96,7 @@ func TestATaskCostsTheSameAfterManyFailures(t *testing.T) {
 	cost := func(tasks int, failed bool) (txns, bytes int) {
 		tell(t, virtual.Features{Voters: 1}, func(t *testing.T, s *story) {
 			s.addNumberedMails(tasks)
+			s.put(keylayout.MarkKey("mails"), keylayout.MarkValue)
 			if failed {
 				take, leave := s.queueWorker(s.mails())
 				var all []*queue.Task

@@ -1,11 +1,11 @@
 package programs
 
 import (
-	"time"
 	"cmp"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/ordered"
 	"github.com/cairn-kv/cairn/internal/programs/keylayout"

@@ -63,7 +63,8 @@ func (s Schedule) isOf(r *Record) bool { return r.Schedule == s.text() && r.Peri
 // the zone of the record, so that all machines count the same ones. A crontab line has the zone of
 // the cron that calls.
 func (s Schedule) after(last *Record) Schedule {
-	if last != nil && last.Zone != "" && s.hasWholeDays() && s.isOf(last) {
+	hasOtherZone := last != nil && last.Zone != "" && last.Zone != s.zone.String()
+	if hasOtherZone && s.hasWholeDays() && s.isOf(last) {
 		if zone, err := time.LoadLocation(last.Zone); err == nil {
 			s.zone = zone
 		}

@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/cli/app/lastrun"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/programs/jobrecord"
 	"github.com/cairn-kv/cairn/test/clitest"
-	"github.com/cairn-kv/cairn/internal/cli/app/lastrun"
 )
 
 func TestASweepDeletesOnlyTheRecordsOfRetiredJobs(t *testing.T) {
