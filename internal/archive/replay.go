@@ -8,6 +8,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/marks"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -22,6 +23,7 @@ type Write struct {
 	Revision int64
 	User     string        // empty without authentication, and for what a member does by itself
 	Cause    endings.Cause // set if it has deleted keys
+	Marks    marks.List    // of the state shortly after the write
 	// Changes has one change for each key. It is valid only during the call that gets the Write.
 	Changes iter.Seq[wire.Change]
 }
@@ -34,7 +36,7 @@ func Replay(m *machine.Machine, entries []*raftpb.Entry, at time.Time,
 		eff := machine.Effects{Postpone: true, Results: make([]machine.Result, 0, len(entries))}
 		n, err := m.ApplyPart(entries, &eff)
 		if err == nil && each != nil {
-			err = tellWrites(entries[:n], &eff, m.View().Endings, at, each)
+			err = tellWrites(entries[:n], &eff, m.View(), at, each)
 		}
 		if err == nil {
 			err = tidy(m)
@@ -48,7 +50,7 @@ func Replay(m *machine.Machine, entries []*raftpb.Entry, at time.Time,
 }
 
 func tellWrites(
-	entries []*raftpb.Entry, eff *machine.Effects, ended endings.List, at time.Time,
+	entries []*raftpb.Entry, eff *machine.Effects, v *machine.View, at time.Time,
 	each func(Write) error,
 ) error {
 	results, changes := eff.Results, eff.Changes
@@ -62,9 +64,10 @@ func tellWrites(
 		}
 		if n > 0 {
 			c, _ := wire.ParseCommand(e.Data) // Apply has parsed it before
-			w := Write{Time: at, Revision: result.Rev, User: c.User, Changes: byKey(changes[:n])}
+			w := Write{Time: at, Revision: result.Rev, User: c.User, Marks: v.Marks,
+				Changes: byKey(changes[:n])}
 			if result.Ended {
-				e := ended.At(result.Rev)
+				e := v.Endings.At(result.Rev)
 				w.Cause, w.User = e.Cause, e.User
 			}
 			if err := each(w); err != nil {

@@ -122,8 +122,10 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 		return b.sendHalves(ctx, writes)
 	case expired:
 		b.Expired++
+		b.lose(writes[0])
 	case denied:
 		b.Denied++
+		b.lose(writes[0])
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
 		return cmp.Or(findForbidden(ctx, b.kv, writes...), err)
 	default:
@@ -200,11 +202,16 @@ func findForbidden(ctx context.Context, kv client.KV, writes ...Write) error {
 	return nil
 }
 
-// conflict records a write that is left out.
-func (b *batcher) conflict(w Write) error {
+// lose keeps back the writes that need one which is left out.
+func (b *batcher) lose(w Write) {
 	if _, needed := b.lost[w.Key]; needed {
 		b.lost[w.Key] = true
 	}
+}
+
+// conflict records a write that is left out.
+func (b *batcher) conflict(w Write) error {
+	b.lose(w)
 	if b.Conflicts++; b.refused == nil {
 		return nil
 	}

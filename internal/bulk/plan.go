@@ -30,6 +30,7 @@ type Write struct {
 	Harmless bool
 	// Needs is a key that the plan writes earlier. A conflict of that one counts for this one, too.
 	Needs string
+	Sum   uint64 // stands for the value in a spool that needs none
 }
 
 func (w Write) size() int { return 2*len(w.Key) + len(w.Value) } // the compare has the key, too

@@ -1,7 +1,9 @@
 package bulk
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -67,6 +69,24 @@ func (r Revisions) Last() int64 {
 func (r Revisions) Has(revision int64) bool {
 	i := sort.Search(len(r), func(i int) bool { return r[i].Last >= revision })
 	return i < len(r) && r[i].First <= revision
+}
+
+// Covers reports whether the set has each revision of another one.
+func (r Revisions) Covers(other Revisions) bool {
+	return !slices.ContainsFunc(other, func(span Span) bool {
+		i := sort.Search(len(r), func(i int) bool { return r[i].Last >= span.Last })
+		return i == len(r) || r[i].First > span.First
+	})
+}
+
+// Union returns the revisions that are in any of some sets.
+func Union(sets ...Revisions) (all Revisions) {
+	spans := slices.Concat(sets...)
+	slices.SortFunc(spans, func(a, b Span) int { return cmp.Compare(a.First, b.First) })
+	for _, span := range spans {
+		all.Add(span.First, max(span.Last, all.Last()))
+	}
+	return all
 }
 
 func (r Revisions) String() string {

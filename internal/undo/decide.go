@@ -52,6 +52,7 @@ const (
 	NoSetting    Reason = "no-setting"    // it is a task, a drain mark or the record of a job
 	Leased       Reason = "leased"        // a program has bound it to its lease since
 	Released     Reason = "released"      // its owner may have let it go: see judgeLeased
+	LastCopy     Reason = "last-copy"     // of a moved value, which does not come back to Step.Origin
 	Harmful      Reason = "harmful"       // a check for Kubernetes says so: see Plan.Findings
 )
 
@@ -63,6 +64,8 @@ type Step struct {
 	Old    *client.KeyValue // nil if the key did not exist
 	Now    *client.KeyValue // nil if it does not exist
 	Lease  int64            // that the key has after the write
+	// Origin is the key from which the present value was moved, unless that has the value again.
+	Origin string
 }
 
 func layoutRoleOf(kv *client.KeyValue) keylayout.Role {

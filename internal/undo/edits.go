@@ -4,11 +4,17 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"strings"
+	"time"
 )
 
-// This file lists the edits of a RunFinder. editgroups.go decides which requests are one edit.
+// This file lists the edits of a RunFinder.
 
 const (
+	// deletionPause ends an edit of unmarked deletions. A member notes the time once a second, so
+	// two steps of a loop may seem a second apart.
+	deletionPause = 1500 * time.Millisecond
+
 	maxParts = 10 // that an edit names
 	// Only the members know whether a key with a lease has expired, and each question goes to all.
 	maxLeasedQuestions = 50
@@ -21,12 +27,12 @@ const AnotherUser = "\x00"
 // Counts has the number of keys for each RunKind.
 type Counts [Creation + 1]int64
 
-// Edit is one deliberate change: a request, the parts of a large change, or a loop of a script.
-// A Run has one kind, and errs towards more requests. An Edit has all kinds, and errs towards less.
+// Edit is one change: the requests that their sender has marked as one, or else a single request.
+// Only unmarked deletions are joined by a guess, because their undo just brings keys back.
 type Edit struct {
 	Run
 	Counts Counts
-	Parts  []Part // its newest requests, the newest first
+	Parts  []Part // the newest requests of joined deletions, the newest first
 	// Leased marks the deletion of keys of one lease. Their owner may have let them go.
 	Leased bool
 	// Open marks a deletion whose keys are still missing in part, and after which only puts of its
@@ -63,19 +69,22 @@ func Offered(edits []Edit) (_ Edit, found bool) {
 }
 
 // Edits returns the newest edits first. Each kind has room for n, so that many new keys hide no
-// deletion. Call it after the last Add.
+// deletion. So have the marked changes, which no program's writes must hide. Call it after the last Add.
 func (f *RunFinder) Edits(n int) (edits []Edit) {
 	f.finish()
-	var byKind [Creation + 1][]requestGroup
-	for _, g := range groupEdits(f.plainRequests()) {
-		kind := Creation
-		for _, r := range g.requests {
-			kind = min(kind, r.kind)
-		}
-		byKind[kind] = append(byKind[kind], g)
+	type room struct {
+		kind   RunKind
+		marked bool
 	}
-	for kind, groups := range byKind {
-		groups = append(groups, f.group(objectRequests(f.requests[kind]))...)
+	rooms := map[room][]requestGroup{{Deletion, false}: f.group(f.objectDeletions())}
+	for _, g := range groupEdits(f.plainRequests()) {
+		in := room{Creation, g.last().mark.standsAlone()}
+		for _, r := range g.requests {
+			in.kind = min(in.kind, r.kind)
+		}
+		rooms[in] = append(rooms[in], g)
+	}
+	for _, groups := range rooms {
 		groups = slices.DeleteFunc(groups, requestGroup.isUnwanted)
 		slices.SortFunc(groups, func(a, b requestGroup) int {
 			return cmp.Compare(b.end(), a.end())
@@ -106,8 +115,8 @@ func (f *RunFinder) isOpen(e Edit) bool {
 	missing := e.Keys
 	for r := range f.plainRequests() {
 		switch {
-		case r.revision <= e.Last:
-		case r.changes > 1:
+		case r.revision <= e.Last, r.root != "":
+		case r.changes > 1, r.mark != nil:
 			return false
 		case r.kind == Creation && e.Revisions.Has(r.freed):
 			missing--
@@ -131,19 +140,68 @@ func (g requestGroup) end() int64 {
 	return endOf(g.requests[0].root != "", g.requests[0].revision, g.last().revision)
 }
 
-// objectRequests returns those of Kubernetes. Their edits are runs: kubectl sends a request for
-// each object, and may wait between them.
-func objectRequests(all []request) (objects []request) {
-	for _, r := range all {
-		if r.root != "" {
-			objects = append(objects, r)
+// deletesObject reports whether a request is a step in the deletion of an object of Kubernetes.
+// Their edits are runs: kubectl sends a request for each object, and may wait between them.
+func (r request) deletesObject() bool { return r.root != "" && r.kind == Deletion && r.mark == nil }
+
+func (f *RunFinder) objectDeletions() []request {
+	return slices.DeleteFunc(slices.Clone(f.requests[Deletion]), func(r request) bool {
+		return !r.deletesObject()
+	})
+}
+
+// groupEdits takes requests in the order of their revisions.
+func groupEdits(requests iter.Seq[request]) (groups []requestGroup) {
+	marked := map[int64]int{}      // indexes of groups, by the first revision of the change
+	deletions := map[deleter]int{} // the newest group of each
+	for r := range requests {
+		i, found := 0, false
+		switch {
+		case r.mark != nil:
+			if i, found = marked[r.mark.First]; !found {
+				marked[r.mark.First] = len(groups)
+			}
+		case r.onlyDeletes() && r.root == "":
+			by := deleter{r.user, topFolder(r.key), r.hasOneTask()}
+			i, found = deletions[by]
+			if found = found && groups[i].goesOnWith(r); !found {
+				deletions[by] = len(groups)
+			}
 		}
+		if !found {
+			i, groups = len(groups), append(groups, requestGroup{})
+		}
+		groups[i].requests = append(groups[i].requests, r)
 	}
-	return objects
+	return groups
+}
+
+// deleter is what the requests of a loop have in common.
+type deleter struct {
+	user   string
+	folder string
+	ofTask bool
+}
+
+// topFolder returns "" for a key without a folder.
+func topFolder(key string) string {
+	folder, _, found := strings.Cut(strings.TrimPrefix(key, "/"), "/")
+	if !found {
+		return ""
+	}
+	return folder
+}
+
+// goesOnWith reports whether a deletion may be the next step of a loop. Without times, the two may
+// be weeks apart. A request that deletes only what is younger than the loop is a program's.
+func (g requestGroup) goesOnWith(r request) bool {
+	last := g.last().time
+	return !last.IsZero() && !r.time.IsZero() && r.time.Sub(last).Abs() <= deletionPause &&
+		r.oldest < g.requests[0].revision
 }
 
 func (f *RunFinder) regroupEdit(requests []request) []requestGroup {
-	if requests[0].root != "" {
+	if requests[0].deletesObject() {
 		return f.group(requests)
 	}
 	return groupEdits(slices.Values(requests))
@@ -164,25 +222,11 @@ func (f *RunFinder) plainRequests() iter.Seq[request] {
 			}
 			r := (*next)[0]
 			*next = (*next)[1:]
-			r.routine = f.isRoutine(r)
-			if r.root == "" && !r.isTraffic() && !yield(r) {
+			if !r.deletesObject() && !r.isTraffic() && !yield(r) {
 				return
 			}
 		}
 	}
-}
-
-// isRoutine reports whether a request looks like the work of a program: it deletes one task, or it
-// overwrites a key that was overwritten a moment ago.
-func (f *RunFinder) isRoutine(r request) bool {
-	if r.changes > 1 || r.kind != Overwrite {
-		return r.hasOneTask()
-	}
-	all := f.requests[Overwrite]
-	i, found := slices.BinarySearchFunc(all, r.oldest, func(r request, revision int64) int {
-		return cmp.Compare(r.revision, revision)
-	})
-	return found && all[i].changes == 1 && !f.apart(all[i], r)
 }
 
 // leasedEdits returns the newest deletions of keys with a lease that were no end of that lease.
@@ -212,7 +256,7 @@ func (f *RunFinder) editOf(g requestGroup) Edit {
 			e.Counts[kind] += keys
 			e.Keys += keys
 		}
-		if len(e.Parts) < maxParts {
+		if len(e.Parts) < maxParts && e.Command == "" {
 			e.Parts = append(e.Parts, Part{r.revision, r.key[:r.shared], r.counts})
 		}
 	}

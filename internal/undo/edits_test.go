@@ -18,6 +18,8 @@ type player struct {
 	revision int64
 	now      time.Time
 	user     string
+	marks    map[string]*Mark
+	mark     *Mark // of the present request
 	users    map[int64]string
 	expired  map[int64]bool
 	keys     map[string]*client.KeyValue // nil for a deleted key
@@ -25,10 +27,11 @@ type player struct {
 
 // play reads one request from each word: "=a" puts a key, "-a" deletes it, and "!a" lets it
 // expire. A comma joins the changes of a txn, and "=a*3" stands for the keys a0 to a2. A key with
-// "ttl" or "taken" has a lease. "@ann" changes the user, and "3s" is a pause.
+// "ttl" or "taken" has a lease. "@ann" changes the user, and "3s" is a pause. "load:=a"
+// has the mark of a load.
 func play(script string) *RunFinder {
 	p := &player{revision: 9, now: time.Unix(1e9, 0), users: map[int64]string{},
-		expired: map[int64]bool{}, keys: map[string]*client.KeyValue{}}
+		marks: map[string]*Mark{}, expired: map[int64]bool{}, keys: map[string]*client.KeyValue{}}
 	p.finder = RunFinder{SeesPuts: true,
 		Author:     func(revision int64, _ string, _ bool) string { return p.users[revision] },
 		WasDeleted: func(revision int64, _ string) bool { return !p.expired[revision] }}
@@ -46,6 +49,14 @@ func play(script string) *RunFinder {
 
 func (p *player) request(word string) {
 	p.revision++
+	p.mark = nil
+	if command, rest, isMarked := strings.Cut(word, ":"); isMarked {
+		if p.marks[command] == nil || command == "del" {
+			p.marks[command] = &Mark{First: p.revision, Command: command}
+		}
+		word, p.mark = rest, p.marks[command]
+		p.mark.Revisions.Add(p.revision, p.revision)
+	}
 	p.users[p.revision], p.expired[p.revision] = p.user, word[0] == '!'
 	for change := range strings.SplitSeq(word, ",") {
 		key, times, many := strings.Cut(change[1:], "*")
@@ -79,7 +90,8 @@ func (p *player) change(key string, deleted bool) {
 		}
 		p.keys[key] = kv
 	}
-	p.finder.Add(Change{Revision: p.revision, Time: p.now, Kv: kv, Previous: old, Deleted: deleted})
+	p.finder.Add(Change{Revision: p.revision, Time: p.now, Kv: kv, Previous: old, Deleted: deleted,
+		Mark: p.mark})
 }
 
 // rowsOf writes each edit as its revisions, and its added, changed and deleted keys.
@@ -110,20 +122,20 @@ func TestEdits(t *testing.T) {
 		{"two deletions", "-a/x 2s -a/y", "11 -1; 10 -1"},
 		{"a put beside an apply", "=a/w =a/x*2 3s =a/y*2 =a/z", "13 ~1; 12 ~2; 11 ~2; 10 ~1"},
 		{"a put after a large apply", "=a/x*200 =a/y", "11 ~1; 10 ~200"},
-		{"a put in another folder", "=a/x =b/x =a/y", "10,12 ~2; 11 ~1"},
-		{"a put of another user", "@ann =a/x @bob =a/y @ann =a/z", "10,12 ~2 ann; 11 ~1 bob"},
-		{"a loop of puts", "=a/x 1s =a/new 1s =a/y", "10-12 ~2 +1"},
+		{"a loop of puts", "=a/x =a/new =a/y", "12 ~1; 11 +1; 10 ~1"},
+		{"deletions of two users", "@ann -a/x @bob -a/y @ann -a/z", "10,12 -2 ann; 11 -1 bob"},
+		{"deletions in two folders", "-a/x -b/x -a/y", "10,12 -2; 11 -1"},
+		{"two runs of del", "del:-a/x del:-a/y", "11 -1; 10 -1"},
+		{"a deletion after a move", "=b/new,-a/x -a/y", "11 -1; 10 -1 +1"},
 		{"a loop of deletions", "-a/x 1s -a/y/*3 1s -a/z", "10-12 -5"},
 		{"a put and a deletion", "=a/x -a/y", "11 -1; 10 ~1"},
 		{"a correction", "=a/new =a/new", "11 ~1; 10 +1"},
-		{"an edit beside a counter", "=a/n =a/n =a/x =a/n", "13 ~1; 10,12 ~2; 11 ~1"},
-		{"a load in parts", "=a/new*128 =b/new*128 =b/new", "10-12 +257"},
-		{"a put between the parts", "=a/x*128 =b/x =a/y*5", "10,12 ~133; 11 ~1"},
-		{"a put after the last part", "=a/x*128 =a/y*5 =a/z", "12 ~1; 10-11 ~133"},
-		{"parts of another size", "=a/x*500 =a/y*500 =a/z", "10-12 ~1001"},
-		{"an apply in parts", "=a/x*900 =a/new*70,-a/y*700 -a/z*9", "10-12 -709 ~900 +70"},
-		{"a move in parts", "=b/new*60,-a/x*60 =b/new,-a/y", "10-11 -61 +61"},
-		{"one side of a move", "=b/newa*16 =b/newb*60 =b/newc*9 =b/newd*60", "10-13 +145"},
+		{"full requests without a mark", "=a/new*128 =a/newb*128", "11 +128; 10 +128"},
+		{"a slow load", "load:=a/new*128 9m load:=b/new*3 9m load:=c/new", "10-12 +132"},
+		{"a program beside a move", "move:=b/new*60,-a/x*60 =b/newb move:=b/new,-a/y =b/newc",
+			"13 +1; 10,12 -61 +61; 11 +1"},
+		{"an apply in parts", "apply:=a/x*900 -a/w apply:-a/y*700 -a/z", "11,13 -2; 10,12 -700 ~900"},
+		{"two changes at once", "apply:=a/x load:=a/y apply:=a/z", "10,12 ~2; 11 ~1"},
 		{"a deletion and its undo", "-a/x*128 =a/x*128", "11 +128; 10 -128"},
 		{"a load and its undo", "=a/new*128 -a/new*128", "11 -128; 10 +128"},
 		{"a registration", "=a/x =a/newttl =a/newttl !a/newttl", "10 ~1"},
@@ -175,6 +187,20 @@ func TestProgramsDoNotBuryAnEdit(t *testing.T) {
 	edits := f.Edits(10)
 	require.Len(t, edits, maxLeasedEdits+4)
 	require.Equal(t, "11 -3; 10 ~2", rowsOf(edits[len(edits)-2:]))
+}
+
+func TestNewKeysOfAProgramDoNotBuryALoad(t *testing.T) {
+	edits := play("load:=a/new*3 =a/newa =a/newb =a/newc").Edits(1)
+	require.Equal(t, "13 +1; 10 +3", rowsOf(edits))
+}
+
+func TestARunOfDeletionsOnlyBringsKeysBack(t *testing.T) {
+	f := play("-a/w =b/new,-a/x apply:=a/y apply:-a/z -a/v")
+	var got []string
+	for _, run := range f.Runs(Deletion, 10) {
+		got = append(got, run.Revisions.String())
+	}
+	require.Equal(t, []string{"10,14", "12-13", "11"}, got)
 }
 
 func TestAnEditNamesItsRevisions(t *testing.T) {

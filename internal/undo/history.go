@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,9 +33,11 @@ func (read PageReader) Each(
 		if page.Oldest > 0 {
 			return &archive.GoneError{Oldest: page.Oldest, Why: page.Why}
 		}
+		marks := marksOf(page)
 		for _, one := range page.Changes {
 			c, err := changeOf(one)
 			if err == nil {
+				c.Mark = marks[c.Revision]
 				err = each(c)
 			}
 			if err != nil {
@@ -63,6 +66,7 @@ type History struct {
 	Client   *client.Client
 	Revision int64
 	Page     PageReader
+	Until    int64 // if set, Changes ends with this revision
 }
 
 // probe checks that the keys can be read at a revision, and returns the current revision.
@@ -125,6 +129,7 @@ func (h History) Changes(ctx context.Context, r Range, each func(Change) error) 
 	if err != nil {
 		return err
 	}
+	latest = cmp.Or(h.Until, latest)
 	var incomplete error
 	for after := h.Revision; after < latest; {
 		q := &inspectpb.ChangesRequest{From: after + 1, To: latest, Previous: true}

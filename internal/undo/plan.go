@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/bulk"
 	"github.com/cairn-kv/cairn/internal/programs/declared"
@@ -27,12 +28,18 @@ type Plan struct {
 	OnObject func(kube.Root, kube.Key, bulk.Write)
 	// Whole makes EachMissing report a key also if somebody has deleted it before its write.
 	Whole bool
+	// WideSource and Readable serve the search beyond the selection. By default, they are the plan's
+	// source and Cluster.Access.
+	WideSource Source
+	Readable   *inspectpb.AccessAnswer
 
 	cluster  Cluster
 	source   Source
 	choice   Choice
 	onStep   func(Step) error
-	expected bulk.Spool // the keys that the plan puts, without values
+	expected bulk.Spool // the keys that the plan puts, with the sums of their values
+	holders  holders
+	surveyed *survey
 	leased   leasedKeys
 	queues   *declared.Judge
 	written  map[string]bool    // the first keys of Writes
@@ -48,8 +55,11 @@ func NewPlan(cluster Cluster, source Source, choice Choice, onStep func(Step) er
 		leased: leasedKeys{writes: bulk.Spool{Order: bulk.ByKey},
 			newest: map[leasedPlace]int64{}},
 		cluster: cluster, source: source, choice: choice, onStep: onStep,
-		written: map[string]bool{}, queues: declared.NewJudge(cluster.Client),
-		alive: map[int64]bool{}, roots: map[kube.Root]bool{}, reviews: map[kube.Root]*Review{}}
+		WideSource: source, Readable: cluster.Access, written: map[string]bool{},
+		holders: holders{writes: bulk.Spool{Order: bulk.ByKey}, byKey: map[string]*holder{},
+			restored: map[string]restoredValue{}},
+		queues: declared.NewJudge(cluster.Client),
+		alive:  map[int64]bool{}, roots: map[kube.Root]bool{}, reviews: map[kube.Root]*Review{}}
 	p.Writes.Refused = &p.Refused
 	return p
 }
@@ -62,6 +72,7 @@ func (p *Plan) Close() {
 	p.Refused.Close()
 	p.expected.Close()
 	p.leased.writes.Close()
+	p.holders.writes.Close()
 	p.Writes.Close()
 }
 
@@ -79,6 +90,9 @@ func (p *Plan) Compare(ctx context.Context) (err error) {
 	}
 	if err == nil && len(p.leased.newest) > 0 {
 		err = p.judgeLeased(ctx)
+	}
+	if err == nil && len(p.holders.byKey) > 0 {
+		err = p.judgeHolders(ctx)
 	}
 	if err != nil {
 		return err
@@ -132,6 +146,9 @@ func (p *Plan) consider(ctx context.Context, d difference) error {
 	case s.Action == BringBack && mayBeLetGo(s.Old) && !p.choice.names(s.Key):
 		return p.leased.add(s.write(), p.choice.Prefix)
 	}
+	if held, err := p.holdIfMoved(ctx, s); held || err != nil {
+		return err
+	}
 	return p.add(s, s.write())
 }
 
@@ -145,7 +162,8 @@ func (p *Plan) add(s Step, w bulk.Write) error {
 	if w.Delete {
 		w.Value, w.Lease = "", 0
 	} else if !w.MayEnd {
-		if err := p.expected.Add(bulk.Write{Key: w.Key, Lease: w.Lease}); err != nil {
+		put := bulk.Write{Key: w.Key, Lease: w.Lease, Created: w.Created, Sum: sumOf(w.Value)}
+		if err := p.expected.Add(put); err != nil {
 			return err
 		}
 	}
@@ -179,7 +197,8 @@ func (p *Plan) JudgeObjects(ctx context.Context) error {
 
 // stepOf is the inverse of Step.write.
 func (p *Plan) stepOf(ctx context.Context, w bulk.Write) (s Step, err error) {
-	kv := &client.KeyValue{Key: []byte(w.Key), Value: []byte(w.Value), Lease: w.Lease}
+	kv := &client.KeyValue{Key: []byte(w.Key), Value: []byte(w.Value), Lease: w.Lease,
+		CreateRevision: w.Created}
 	s = Step{Key: w.Key, Action: Reset, Old: kv, Lease: w.Lease}
 	switch {
 	case w.Delete:

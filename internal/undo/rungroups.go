@@ -14,7 +14,7 @@ func (f *RunFinder) splitByAuthor(
 	g requestGroup, regroup func([]request) []requestGroup,
 ) []requestGroup {
 	author := func(r request) string { return f.Author(r.revision, r.key, r.kind == Deletion) }
-	if f.Author == nil || g.last().user != "" ||
+	if f.Author == nil || g.last().user != "" || g.mark() != nil ||
 		author(g.last()) == "" && (len(g.requests) == 1 || author(g.requests[0]) == "") {
 		return []requestGroup{g}
 	}
@@ -47,6 +47,17 @@ type requestGroup struct {
 
 func (g requestGroup) last() request { return g.requests[len(g.requests)-1] }
 
+// mark returns nil unless the group is one marked change.
+func (g requestGroup) mark() *Mark {
+	mark := g.last().mark // it knows the most revisions
+	if mark == nil || slices.ContainsFunc(g.requests, func(r request) bool {
+		return r.mark == nil || r.mark.First != mark.First
+	}) {
+		return nil
+	}
+	return mark
+}
+
 func (g requestGroup) isUnwanted() bool {
 	return !slices.ContainsFunc(g.requests, func(r request) bool { return r.wanted })
 }
@@ -65,7 +76,21 @@ func (f *RunFinder) apart(last, r request) bool {
 func (g requestGroup) accepts(r request) bool {
 	began := g.requests[0].revision
 	again := r.kind == Creation && r.reborn >= began
-	return r.user == g.requests[g.lead].user && r.oldest < began && !again
+	lead := g.requests[g.lead]
+	sameSender := r.user == lead.user && (r.mark == nil) == (lead.mark == nil)
+	return sameSender && r.oldest < began && !again
+}
+
+func (g *requestGroup) add(r request) { g.requests, g.keys = append(g.requests, r), g.keys+r.keys }
+
+// ownChange returns the first revision of the change of a request that must not join a run: its
+// sender has said where it belongs, or the undo of a run of deletions would do more than bring keys
+// back.
+func (r request) ownChange() (first int64, joinsNoRun bool) {
+	if r.mark.standsAlone() {
+		return r.mark.First, true
+	}
+	return r.revision, r.kind == Deletion && r.root == "" && !r.onlyDeletes()
 }
 
 // group returns the runs, the newest first. A request joins the largest run that accepts
@@ -73,14 +98,21 @@ func (g requestGroup) accepts(r request) bool {
 func (f *RunFinder) group(requests []request) (groups []requestGroup) {
 	var open []int                // indexes of groups
 	ofDeletion := map[int64]int{} // by the revision with which it began
+	ofChange := map[int64]int{}   // by its first revision
 	for _, r := range requests {
+		if change, joinsNoRun := r.ownChange(); joinsNoRun {
+			if _, found := ofChange[change]; !found {
+				ofChange[change], groups = len(groups), append(groups, requestGroup{})
+			}
+			groups[ofChange[change]].add(r)
+			continue
+		}
 		if r.uninstall == r.revision {
 			ofDeletion[r.uninstall] = len(groups)
 			groups = append(groups, requestGroup{}) // it is never open to other requests
 		}
 		if i, found := ofDeletion[cmp.Or(r.uninstall, r.follows)]; found {
-			groups[i].requests = append(groups[i].requests, r)
-			groups[i].keys += r.keys
+			groups[i].add(r)
 			continue
 		}
 		open = slices.DeleteFunc(open, func(g int) bool {
@@ -160,6 +192,9 @@ func (f *RunFinder) runOf(g requestGroup) Run {
 		}
 		run.Revisions.Add(from, r.revision)
 		run.Newest, run.Owned = max(run.Newest, r.newest), run.Owned+r.owned
+	}
+	if mark := g.mark(); mark != nil {
+		run.Command, run.Revisions, run.Partial = mark.Command, mark.Revisions, mark.Partial()
 	}
 	run.name(g.requests)
 	return run

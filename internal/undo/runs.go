@@ -34,8 +34,10 @@ const (
 	Creation
 )
 
-// Run is requests of one kind and one user, without a pause. It may be one mistake.
+// Run is requests of one kind and one user, without a pause. It may be one mistake, but that is a
+// guess, unless it is one request or has a Command.
 type Run struct {
+	Command   string // of the Mark, if all requests have the same
 	Kind      RunKind
 	First     int64
 	Last      int64
@@ -85,6 +87,7 @@ type request struct {
 	key       string
 	lease     int64 // if all keys have the same one
 	oldest    int64 // the earliest revision of what it has destroyed: a key, or a value
+	mark      *Mark
 	reborn    int64 // the latest revision at which a key that it creates was created before
 	freed     int64 // the revision that has deleted the last key that it creates, or 0
 	created   int64 // the revision that has created the last key that it overwrites
@@ -179,7 +182,7 @@ func (f *RunFinder) Add(c Change) intent.Verdict {
 	}
 	r.shared = len(shared)
 	r.counts[kind]++
-	r.add(c, key, layoutRoleOf(version))
+	r.add(c, layoutRoleOf(version))
 	r.wanted = r.wanted || f.Wants == nil || f.Wants(key, v)
 	if r.changes > 1 { // an API server writes one key at a time
 		r.automatic, r.follows, r.helm = false, 0, intent.HelmRole{}
@@ -227,7 +230,10 @@ func (f *RunFinder) requestOf(c Change, lease int64) *request {
 	if c.Revision != r.revision {
 		f.finishRequest()
 		*r = request{revision: c.Revision, before: r.revision, time: c.Time, user: c.User,
-			lease: lease}
+			lease: lease, mark: c.Mark}
+		if c.Mark != nil {
+			r.user = cmp.Or(r.user, c.Mark.User)
+		}
 		if f.skipped.revision == c.Revision {
 			r.owned = f.skipped.owned
 		}
@@ -242,7 +248,7 @@ func (f *RunFinder) requestOf(c Change, lease int64) *request {
 func (r request) size() int {
 	release := r.helm.Release
 	return len(r.key) + len(r.objectKind) + len(release.Namespace) + len(release.Name) +
-		len(r.lastFolder) + requestOverhead
+		requestOverhead
 }
 
 // isSubject is false for a request that has only followed from another deletion.
@@ -305,6 +311,21 @@ func (f *RunFinder) Runs(kind RunKind, n int) (runs []Run) {
 	}
 	slices.SortFunc(runs, func(a, b Run) int { return cmp.Compare(b.Last, a.Last) })
 	return runs[:min(n, len(runs))]
+}
+
+// LastOverwrite returns the newest request that overwrites keys, with the rest of its marked change.
+// Unlike a run, it has no write of somebody else.
+func (f *RunFinder) LastOverwrite() (_ Run, found bool) {
+	groups := f.wantedGroups(Overwrite)
+	if len(groups) == 0 {
+		return Run{}, false
+	}
+	g := groups[0]
+	if g.mark() == nil {
+		g = requestGroup{}
+		g.add(groups[0].last())
+	}
+	return f.runOf(f.splitByAuthor(g, f.group)[0]), true
 }
 
 // Largest returns the run of a kind with the most keys, and the newest among equal ones.

@@ -48,6 +48,7 @@ type Change struct {
 	Kv       *client.KeyValue
 	Previous *client.KeyValue // nil if the key was new
 	Deleted  bool
+	Mark     *Mark // nil if the sender has set none, or if the source does not know it
 }
 
 // changesNothing reports whether a put has written the value and the lease that the key had.

@@ -2,4 +2,4 @@
 
 package virtual_test
 
-func init() { *undoSeeds = 2 * len(undoMistakes) }
+func init() { *undoSeeds, *extentSeeds = 2*len(undoMistakes), 8 }

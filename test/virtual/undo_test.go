@@ -19,8 +19,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
+	"github.com/cairn-kv/cairn/internal/cli/admin/dump"
 	"github.com/cairn-kv/cairn/internal/cli/admin/past"
 	"github.com/cairn-kv/cairn/internal/cli/admin/undo"
+	"github.com/cairn-kv/cairn/internal/cli/app/apply"
 	"github.com/cairn-kv/cairn/internal/cli/etcd/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/test/virtual"
@@ -203,17 +205,22 @@ func valuesBelow(t *testing.T, k *clientv3.Client, prefix string) map[string]str
 }
 
 func (o *undoOperator) run(line string) string {
+	output, code := o.try(line)
+	require.Zero(o.t, code, output)
+	return output
+}
+
+func (o *undoOperator) try(line string) (output string, code int) {
 	var out bytes.Buffer
 	words := strings.Fields(line)
 	p := &etcdctl.Program{Short: words[1:2], Args: words[2:], Stdin: strings.NewReader(""),
 		Stdout: &out, Stderr: &out, Environ: o.environ, Context: o.t.Context(),
 		Signals: make(chan os.Signal), DialOptions: []grpc.DialOption{o.cluster.Dialer()},
 		Extend: func(s *frame.Session) {
-			a := s
-			s.Add("", undo.Command(a), past.HistoryCommand(a))
+			s.Add("", undo.Command(s), past.HistoryCommand(s), apply.Command(s), dump.LoadCommand(s))
 		}}
-	require.Zero(o.t, p.Run(), "%s\n%s", line, &out)
-	return line + "\n" + out.String()
+	code = p.Run()
+	return line + "\n" + out.String(), code
 }
 
 // follow runs the first command that an output offers for something, and then does as its preview

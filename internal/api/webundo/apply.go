@@ -14,6 +14,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/undo"
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
 
 // unchanged is the reason for a ticked key that is already as the undo would make it.
@@ -81,6 +82,9 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 	if command := pausingCommand(plan, q.At, q.Seen); command != "" {
 		return nil, status.Error(codes.FailedPrecondition, "nothing was written: the controllers "+
 			"of Kubernetes may delete these objects again. This command can pause them: "+command)
+	}
+	if mark, ok := changemark.Parse(q.Mark); ok {
+		ctx = changemark.With(ctx, mark)
 	}
 	done, err := plan.Apply(ctx)
 	if err == nil {

@@ -19,12 +19,16 @@ const (
 const denied undo.Reason = "denied"
 
 type preview struct {
-	Steps    []step   `json:"steps"`
-	Revision int64    `json:"revision"`
-	TooLarge bool     `json:"too_large,omitempty"` // no steps: a part could pass for the whole
-	Findings []string `json:"findings,omitempty"`
-	Command  string   `json:"command,omitempty"` // see pausingCommand
-	Outside  *outside `json:"outside,omitempty"`
+	Steps    []step `json:"steps"`
+	Revision int64  `json:"revision"`
+	// Revisions are those of the request, with the rest of their changes. An apply takes them as
+	// they are, so it writes nothing that the preview has not shown.
+	Revisions string   `json:"revisions,omitempty"`
+	Partial   bool     `json:"partial,omitempty"`   // the members have forgotten the start of a change
+	TooLarge  bool     `json:"too_large,omitempty"` // no steps: a part could pass for the whole
+	Findings  []string `json:"findings,omitempty"`
+	Command   string   `json:"command,omitempty"` // see pausingCommand
+	Outside   *outside `json:"outside,omitempty"`
 
 	wholeValues bool
 	nameBytes   int
@@ -50,6 +54,7 @@ type step struct {
 	Old    *value      `json:"old,omitempty"`
 	Now    *value      `json:"now,omitempty"`
 	Leased bool        `json:"leased,omitempty"`
+	Origin []byte      `json:"origin,omitempty"` // see undo.Step
 	Object *objectName `json:"object,omitempty"`
 	Diff   []string    `json:"diff,omitempty"` // of an object that exists at both moments
 }
@@ -62,7 +67,12 @@ type value struct {
 }
 
 func makePreview(ctx context.Context, s *session, q *request) (any, error) {
-	out := &preview{Steps: []step{}, Revision: s.revision, wholeValues: q.Exact}
+	partial, err := s.takeWholeChanges(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	out := &preview{Steps: []step{}, Revision: s.revision, Revisions: q.revisions.String(),
+		Partial: partial, wholeValues: q.Exact}
 	choice := q.choice()
 	choice.Values = true
 	plan, err := s.plan(ctx, q.At, choice, func(one undo.Step) error {
@@ -86,7 +96,7 @@ func makePreview(ctx context.Context, s *session, q *request) (any, error) {
 	if q.Exact { // the user looks at the versions of one key
 		return out, nil
 	}
-	if o := plan.Outside(ctx, s.access); o.Keys > 0 || o.Unchecked {
+	if o := plan.Outside(ctx); o.Keys > 0 || o.Unchecked {
 		out.Outside = &outside{o.Keys, o.Deleted, []byte(o.Example), []byte(o.Folder),
 			o.Revisions.String(), o.Unchecked, nil}
 		both := []byte(o.FolderWith(choice.Prefix))
@@ -103,7 +113,7 @@ func (p *preview) add(s undo.Step) error {
 		return errTooLarge
 	}
 	one := step{Key: []byte(s.Key), Action: s.Action, Left: s.Left, Leased: s.Lease != 0,
-		Object: objectOf(s)}
+		Object: objectOf(s), Origin: []byte(s.Origin)}
 	excerpt := maxExcerpt
 	if one.Object != nil {
 		excerpt = 0

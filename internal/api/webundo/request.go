@@ -29,6 +29,8 @@ type request struct {
 	Keys  [][]byte `json:"keys"`  // ticked
 	Named [][]byte `json:"named"` // ticked, although they belong to a running program
 
+	Mark string `json:"mark"` // the same in all requests of one undo; see package changemark
+
 	Before []byte `json:"before"` // values to decode
 	After  []byte `json:"after"`
 

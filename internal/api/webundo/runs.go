@@ -63,6 +63,7 @@ type run struct {
 	Key       []byte `json:"key"`
 	Partial   bool   `json:"partial,omitempty"` // it may have begun earlier
 
+	Command   string `json:"command,omitempty"`    // that has marked the change
 	OtherUser bool   `json:"other_user,omitempty"` // the caller may not see the name
 	Leased    bool   `json:"leased,omitempty"`
 	Requests  int64  `json:"requests"`
@@ -138,7 +139,7 @@ func searchRuns(
 	var ofKind undo.Counts
 	for _, e := range edits {
 		row := runOf(e)
-		row.Partial = row.Partial || (out.After > 1 && e.First == out.After+1)
+		row.Partial = row.Partial || (out.After > 1 && e.First == out.After+1 && e.Command == "")
 		out.Runs = append(out.Runs, row)
 		ofKind[e.MainKind()]++
 	}
@@ -155,7 +156,7 @@ func runOf(e undo.Edit) run {
 		Folder:  sampleOf(e.Prefix[:strings.LastIndexByte(e.Prefix, '/')+1]),
 		Release: path.Join(e.Release.Namespace, e.Release.Name),
 		Repeats: e.Repeats, Object: nameOf(e.Root, e.Key, e.ObjectKind),
-		Partial: e.Partial || e.Cut, Leased: e.Leased, Requests: e.Requests}
+		Partial: e.Partial || e.Cut, Leased: e.Leased, Requests: e.Requests, Command: e.Command}
 	if e.User == undo.AnotherUser {
 		r.User, r.OtherUser = "", true
 	}

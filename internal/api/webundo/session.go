@@ -105,6 +105,24 @@ func (s *session) leaseAlive(ctx context.Context, id int64) (bool, error) {
 	return err == nil && resp.TTL >= 0, err
 }
 
+// takeWholeChanges adds to the revisions of a request the rest of their marked changes.
+func (s *session) takeWholeChanges(ctx context.Context, q *request) (partial bool, _ error) {
+	if q.revisions == nil {
+		return false, nil
+	}
+	named := s.historyAt(q.At)
+	named.Until = q.revisions.Last()
+	whole, extended, err := undo.WholeChanges(q.revisions,
+		func(each func(undo.Change) error) error {
+			return named.Changes(ctx, q.choice().Range, each)
+		})
+	if err != nil {
+		return false, err
+	}
+	q.revisions, q.At = whole, whole.First()-1
+	return slices.ContainsFunc(extended, (*undo.Mark).Partial), nil
+}
+
 // plan compares the present with a revision. The caller closes the plan.
 func (s *session) plan(
 	ctx context.Context, at int64, choice undo.Choice, onStep func(undo.Step) error,
@@ -116,6 +134,10 @@ func (s *session) plan(
 	defer func() { s.conn.mayRead = math.MaxInt64 }()
 	cluster := undo.Cluster{Client: s.client, LeaseAlive: s.leaseAlive}
 	p := undo.NewPlan(cluster, s.historyAt(at), choice, onStep)
+	// The search beyond the prefix has its own bounds.
+	wide := *s
+	wide.conn = &callerConn{s.conn.Deputy, math.MaxInt64}
+	p.WideSource, p.Readable = wide.historyAt(at), s.access
 	if err := p.Compare(ctx); err != nil {
 		p.Close()
 		return nil, err

@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -271,8 +272,10 @@ func (h *history) replay(
 		return r.Close()
 	}
 	keys := frame.KeysOf(h.get())
+	marks := replayedMarks{}
 	err = r.Advance(ctx, end, func(w archive.Write) error {
-		in := Revision{Revision: w.Revision, Time: w.Time, User: w.User, Ending: w.Cause}
+		in := Revision{Revision: w.Revision, Time: w.Time, User: w.User, Ending: w.Cause,
+			mark: marks.of(w)}
 		if named {
 			in.Timeline = t.Name
 		}
@@ -297,6 +300,30 @@ func (h *history) replay(
 		return nil
 	})
 	return errors.Join(err, r.Close())
+}
+
+// replayedMarks has the changes that a replay has met, by their first revisions. Each grows as the
+// replay goes on.
+type replayedMarks map[int64]*undo.Mark
+
+func (m replayedMarks) of(w archive.Write) *undo.Mark {
+	r, found := w.Marks.At(w.Revision)
+	if !found {
+		return nil
+	}
+	mark := m[r.First]
+	if mark == nil {
+		revisions := []int64{r.Revision}
+		if r.First < r.Revision { // the change has begun before the replay
+			revisions = w.Marks.Revisions([]int64{r.First})[r.First]
+		}
+		mark = undo.NewMark(r.First, revisions, r.Command, r.User)
+		m[r.First] = mark
+	}
+	if r.Revision > mark.Revisions.Last() {
+		mark.Revisions.Add(r.Revision, r.Revision)
+	}
+	return mark
 }
 
 func keyValueOf(kv wire.KV) *client.KeyValue {

@@ -42,6 +42,7 @@ type Revision struct {
 	Object   *storedObject `json:"object,omitempty"`
 	previous [][]byte      // for each of Values that is printed as a diff
 	diffed   int           // bytes of previous
+	mark     *undo.Mark
 	deletion deletion
 	lease    int64     // of the deleted keys, as far as the source tells
 	latest   time.Time // of the printed revisions up to this one

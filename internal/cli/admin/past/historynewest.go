@@ -59,7 +59,7 @@ func (t *tail) grow(want int) error {
 			counted, revisions = c.In.Revision, revisions+1
 		}
 		window = append(window, c)
-		bytes += changeOverhead + 2*len(c.Kv.Key) + len(c.Kv.Value) + len(c.Previous.GetValue())
+		bytes += c.size()
 		switch {
 		case t.bytes+bytes > maxTailBytes:
 			return errReadAll

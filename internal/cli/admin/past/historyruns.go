@@ -11,12 +11,13 @@ import (
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
 
 // ForPlanner returns the change without what only a history prints.
 func (c Change) ForPlanner() undo.Change {
 	return undo.Change{Revision: c.In.Revision, Time: c.In.Time, User: c.In.User, Kv: c.Kv,
-		Previous: c.Previous, Deleted: c.Deleted}
+		Previous: c.Previous, Deleted: c.Deleted, Mark: c.In.mark}
 }
 
 // addToRuns gives a change to the finder of runs.
@@ -54,10 +55,8 @@ func (h *history) advise() {
 	h.runs.SeesPuts, h.runs.Author = !h.deletesOnly && !h.noNoise, h.authorOf
 	deletions := h.runs.Runs(undo.Deletion, 1)
 	if !h.deletesOnly && h.Namespaces == nil && h.noUndo == "" {
-		for _, run := range h.runs.Runs(undo.Overwrite, 1) {
-			if !h.Exact || h.exists {
-				h.offer(run, "overwrite")
-			}
+		if run, found := h.runs.LastOverwrite(); found && (!h.Exact || h.exists) {
+			h.offer(run, "overwrite")
 		}
 	}
 	switch {
@@ -126,6 +125,9 @@ func (h *history) describeRequests(run undo.Run) string {
 	// The row of this request shows the recorded time, which is more exact than that of the change.
 	first := h.describeRequest(run.First, run.Key, run.Kind == undo.Deletion)
 	text := "in " + words.Counted(run.Requests, "request")
+	if run.Command != "" && run.Command != changemark.Del {
+		text += " of one " + run.Command
+	}
 	if run.User == undo.AnotherUser {
 		text += " by another user"
 	} else if run.User != "" {
@@ -135,8 +137,12 @@ func (h *history) describeRequests(run undo.Run) string {
 	if began := cmp.Or(first.Time, run.Began); !began.IsZero() {
 		text += ", at " + began.UTC().Format(time.DateTime) + " UTC"
 	}
-	if run.Began.IsZero() && run.Requests > 1 {
+	switch {
+	case run.Requests == 1 || run.Command != "":
+	case run.Began.IsZero():
 		text += ". Their times are not known, so check that they are one mistake"
+	case run.Kind != undo.Deletion:
+		text += ". Other programs may have sent some of them, so check the preview"
 	}
 	if run.Root != "" {
 		text += ". It began with " + words.Shown(strings.TrimPrefix(run.Key, string(run.Root)))
@@ -147,7 +153,9 @@ func (h *history) describeRequests(run undo.Run) string {
 	if run.Cut {
 		text += ". Some users of that time are not known, so the mistake may have more requests"
 	}
-	if run.Partial {
+	if run.Partial && run.Command != "" {
+		text += ". The members have forgotten its first requests"
+	} else if run.Partial {
 		text += ". The run may have begun earlier: --limit 0 lists all revisions"
 	}
 	return text

@@ -63,7 +63,10 @@ func (o *OldKeys) Since(ctx context.Context, c *client.Client, each func(Change)
 	if o.Backup != nil {
 		return h.readBackupAndCluster(ctx, c, o.Backup)
 	}
-	err := h.readCluster(ctx, c)
+	if o.recent.reach(h.since) {
+		return o.recent.each(h.since.Revision, each)
+	}
+	err := o.recent.fill(ctx, c, h)
 	if h.gone == nil {
 		return err
 	}
@@ -220,7 +223,7 @@ func (h *history) askAuthor(ctx context.Context, c *client.Client, r *Revision) 
 		if v.Time > 0 {
 			r.Time = time.UnixMilli(v.Time).UTC()
 		}
-		r.User, r.OtherUser = v.User, v.OtherUser
+		r.User, r.OtherUser = cmp.Or(v.User, r.User), v.OtherUser || r.OtherUser
 		r.Ending = cmp.Or(causeOfEnding[v.Ending], r.Ending)
 	}
 	return err

@@ -3,6 +3,7 @@ package past
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
@@ -36,7 +37,7 @@ func (o *OldKeys) LastChange(ctx context.Context, c *client.Client, flags string
 		h.runs = undo.RunFinder{} // the next search begins earlier
 		return false
 	}
-	err := h.readCluster(ctx, c)
+	err := o.recent.fill(ctx, c, h)
 	if err == nil && o.Archive.URL != "" && !found() {
 		h.gone = nil
 		err = h.searchArchive(ctx, c, found)
@@ -59,6 +60,7 @@ func (o *OldKeys) LastChange(ctx context.Context, c *client.Client, flags string
 		h.Note("A newer %s: %s.", what, h.describeRun(newest.Run))
 		h.Note("To undo that one: %s", h.commandFor(newest.Run))
 	}
+	h.offerMarked(edits, edit)
 	offer := Offer{Edit: edit, Ambiguous: h.offerDeletions(edit)}
 	if edit.OnlyDeletes() {
 		h.Say("The last deletion: %s.", h.describeRun(edit.Run))
@@ -66,6 +68,19 @@ func (o *OldKeys) LastChange(ctx context.Context, c *client.Client, flags string
 		h.Say("The last change: %s %s.", describeCounts(edit.Counts), h.describeRequests(edit.Run))
 	}
 	return offer, nil
+}
+
+// offerMarked names the last change of one of cairn's commands if a program has written after it.
+// offerDeletions names one that deletes keys.
+func (h *history) offerMarked(edits []undo.Edit, offered undo.Edit) {
+	i := slices.IndexFunc(edits, func(e undo.Edit) bool { return e.Command != "" })
+	if i < 0 || edits[i].Last >= offered.First || edits[i].Counts[undo.Deletion] > 0 ||
+		offered.Command != "" || offered.OnlyDeletes() {
+		return
+	}
+	e := edits[i]
+	h.Note("An earlier change: %s %s.", describeCounts(e.Counts), h.describeRequests(e.Run))
+	h.Note("To undo that %s: %s", e.Command, h.commandFor(e.Run))
 }
 
 func (h *history) wasDeleted(revision int64, key string) bool {
@@ -85,6 +100,8 @@ func (h *history) offerDeletions(edit undo.Edit) (differs bool) {
 	case run.Last < edit.First:
 		h.Note("An earlier deletion: %s.", h.describeRun(run))
 		h.Note("To undo that one: %s", h.commandFor(run))
+	case run.Command != "" && edit.Revisions.Has(run.First): // the deletions of the edit itself
+		return false
 	case run.First != edit.First || run.Requests != edit.Requests:
 		h.Note("All deletions of these seconds: %s.", h.describeRun(run))
 		h.Note("To undo those: %s", h.commandFor(run))

@@ -109,7 +109,12 @@ func (p *pastClient) changes(
 ) error {
 	defer progress.Clear()
 	return p.pages(progress).Each(ctx, get, q, func(c undo.Change) error {
-		in := Revision{Revision: c.Revision, Time: c.Time}
+		in := Revision{Revision: c.Revision, Time: c.Time, mark: c.Mark}
+		if c.Mark != nil && c.Mark.User == undo.AnotherUser {
+			in.OtherUser = true
+		} else if c.Mark != nil {
+			in.User = c.Mark.User
+		}
 		return each(Change{in, c.Kv, c.Previous, c.Deleted})
 	})
 }
@@ -146,6 +151,8 @@ type OldKeys struct {
 	BackupLine string // the user's command with --backup, as advice
 	// Needs, if set, lets a source leave out the other keys of the selection.
 	Needs func(key string) bool
+
+	recent *recentChanges // see KeepChanges
 }
 
 const AtHelp = "rev:N, 10m (ago), or a time in UTC; with an archive also entry:N and latest"
@@ -166,7 +173,7 @@ func (o *OldKeys) ParseAt(text string) (err error) {
 // Below returns other keys at the same moment. If a stream has begun, they have its revision.
 func (o *OldKeys) Below(prefix string) *OldKeys {
 	other := *o
-	other.Needs = nil
+	other.Needs, other.recent = nil, nil
 	if other.Selection = (Selection{Prefix: prefix}); o.Revision > 0 && o.Archive.URL == "" {
 		other.At = archive.At{Revision: o.Revision}
 	}

@@ -10,7 +10,7 @@ import (
 // warnOfOutside says that the plan takes back only a part of a change. It prints before the plan's
 // own command, so that this one stays the last.
 func (u *undo) warnOfOutside(ctx context.Context) {
-	o := u.plan.Outside(ctx, u.access)
+	o := u.plan.Outside(ctx)
 	if o.Keys > 0 {
 		did := "written " + words.Counted(o.Keys, "key")
 		if o.Deleted > 0 {

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/bulk"
 	"github.com/cairn-kv/cairn/internal/cli/admin/past"
 	"github.com/cairn-kv/cairn/internal/cli/frame/layout"
 	planner "github.com/cairn-kv/cairn/internal/undo"
@@ -34,12 +36,12 @@ func (u *undo) show(s planner.Step) error {
 		u.showWrite(s)
 	case planner.LeaseEnded:
 		u.found.expired++
-		if u.listAll || u.found.expired <= previewLines {
-			u.progress.Clear()
-			u.Note("Left alone: the lease of %s has ended.", words.Shown(s.Key))
-		}
+		u.noteLeft(u.found.expired, "Left alone: the lease of %s has ended.", words.Shown(s.Key))
 	case planner.ChangedLater:
 		u.found.later++
+		u.noteLeft(u.found.later, "Left alone: %s was %s.", words.Shown(s.Key), u.laterWords())
+	case planner.LastCopy:
+		u.showLastCopy(s)
 	case planner.NotChosen:
 		if s.Action == planner.Delete {
 			u.found.created++
@@ -57,6 +59,50 @@ func (u *undo) show(s planner.Step) error {
 		u.noteLease(leaseNotes[s.Left], s.Key)
 	}
 	return nil
+}
+
+// noteLeft prints the line about the nth key that is left alone for one reason.
+func (u *undo) noteLeft(n int64, format string, args ...any) {
+	if u.listAll || n <= previewLines {
+		u.progress.Clear()
+		u.Note(format, args...)
+	}
+}
+
+func (u *undo) showLastCopy(s planner.Step) {
+	u.found.lastCopies++
+	if len(u.found.copies) < maxIncludes {
+		u.found.copies = append(u.found.copies, s.Key)
+	}
+	origin := "a key that this user may not read"
+	if s.Origin != "" {
+		origin = words.Shown(s.Origin)
+	}
+	u.noteLeft(u.found.lastCopies, "Left alone: %s has the last copy of the value of %s, which "+
+		"this undo does not bring back.", words.Shown(s.Key), origin)
+}
+
+func (u *undo) summarizeLeft() {
+	more := max(0, u.found.later-previewLines) + max(0, u.found.lastCopies-previewLines)
+	if more > 0 && !u.listAll {
+		u.Note("Not named: %s that the undo leaves alone (--list names all).",
+			words.Counted(more, "more key"))
+	}
+	if u.found.copies != nil {
+		u.Note("To give up such a value, run this undo once more with:%s",
+			past.IncludeFlags(u.found.copies))
+	}
+}
+
+// nameConflicts names the keys that the writes have left alone.
+func (u *undo) nameConflicts() error {
+	var n int64
+	return bulk.EachKey(u.plan.Refused.Keys(), func(kv *client.KeyValue) error {
+		n++
+		u.noteLeft(n, "Left alone: %s, because of a write during the undo.",
+			words.Shown(string(kv.Key)))
+		return nil
+	})
 }
 
 func (u *undo) showWrite(s planner.Step) {

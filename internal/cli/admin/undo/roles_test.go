@@ -133,7 +133,9 @@ func TestAnUndoOfOneSideOfAMoveSaysSo(t *testing.T) {
 	out := m.OK("undo oops/ --yes --user ann:a --revisions " + moved)
 	require.Contains(t, out, warning)
 	other := regexp.MustCompile("run `cairn (.*)`").FindStringSubmatch(out)[1]
+	require.Contains(t, out, "Left alone: oops/a has the last copy of the value of live/a")
 	m.OK(other + " --password a --yes")
+	require.Contains(t, m.OK("undo oops/ --yes --user ann:a --revisions "+moved), "Done: 2 keys.")
 	require.Equal(t, "live/a\n1\nlive/b\n2\nother\nlater\n", m.OK("get '' --prefix --user root:r"))
 }
 

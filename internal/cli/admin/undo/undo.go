@@ -69,10 +69,12 @@ type differences struct {
 	objects int64 // of Kubernetes, among the writes
 
 	later      int64 // changed after --revisions or --previewed
+	lastCopies int64 // of moved values
 	owned      int64 // by running programs, and left alone
 	leaseNotes int64 // lines about keys with a lease
 
 	sample   map[string]bool // of the keys to write
+	copies   []string        // the first keys with the last copy of a moved value
 	released []string        // the first keys whose owners may have let them go
 }
 
@@ -100,7 +102,9 @@ lease that its owner may have let go, and a task that a worker has finished.
 The command that a preview prints writes only what the preview has shown.
 
 In place of --at, --revisions takes back only what some revisions have done. All other
-writes stay.
+writes stay. One revision of an apply, a load, an undo or an action in the console
+stands for that whole change. A key with the last copy of a moved value stays, unless
+--exact or --include names it.
 
 For objects and namespaces of Kubernetes, use "cairn kube undo". This command also leaves
 out the objects that would destroy data or break the cluster, and names them.`,
@@ -234,6 +238,10 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		return fmt.Errorf("the cluster has not reached revision %d. `cairn history` shows its "+
 			"revisions", u.revisions.Last())
 	}
+	u.KeepChanges()
+	if err := u.takeWholeChanges(ctx, c); err != nil {
+		return bulk.NothingWritten(err)
+	}
 	u.seen = u.openPreview(ctx, c, u.Selection)
 	if err := u.begin(ctx, c); err != nil {
 		return err
@@ -254,6 +262,7 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 			"For another deletion, run the command that is printed above")
 	}
 	if u.plan.Writes.Count == 0 {
+		u.warnOfOutside(ctx)
 		return u.incomplete()
 	}
 	u.hintAtPlan(ctx, c)
@@ -299,6 +308,9 @@ func (u *undo) finish(
 	if done.Conflicts+done.Expired > 0 {
 		u.Say("Left alone: %d changed meanwhile, %d whose lease has ended meanwhile.",
 			done.Conflicts, done.Expired)
+		if err := u.nameConflicts(); err != nil {
+			return err
+		}
 	}
 	if done.Denied > 0 {
 		return fmt.Errorf("left out %s whose lease also holds a key that this user may not write. "+
@@ -336,6 +348,7 @@ func (u *undo) summarize(keys int64) {
 		{u.found.changed, false, "", "changed since (--changed resets them)"},
 		{u.found.created, u.deleteCreated, "to delete", "created since (--created deletes them)"},
 		{u.found.later, false, "", u.laterWords()},
+		{u.found.lastCopies, false, "", "with the last copy of a moved value"},
 		{u.found.owned, false, "", "of running programs"},
 	} {
 		if kind.keys > 0 && kind.wanted {
@@ -365,6 +378,7 @@ func (u *undo) summarize(keys int64) {
 		u.Note("%s", noV2)
 	}
 	u.summarizeLeases()
+	u.summarizeLeft()
 	u.report()
 	u.warnOfWhole()
 }
