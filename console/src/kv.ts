@@ -1,8 +1,9 @@
 // Reads and changes of single keys. Each change is a transaction: it happens only if the key is still at the
 // revision that the user has seen.
-import { type CallError, call, num } from "./api.ts";
+import { type CallError, call, callWith, num } from "./api.ts";
 import { type Bytes, fromBase64, toBase64 } from "./bytes.ts";
 import { leaderless } from "./cluster.ts";
+import { markHeader, newMark } from "./jobs/mark.ts";
 import type { KeyValue, RangeAnswer } from "./types.ts";
 
 export interface Key {
@@ -45,13 +46,13 @@ export async function lookAt(key: Bytes, signal: AbortSignal): Promise<Key> {
 /** Outcome is the new revision, or the key as somebody else has left it. */
 export type Outcome = { revision: number; now?: undefined } | { revision: 0; now: Key };
 
-async function changeKey(seen: Key, operation: object): Promise<Outcome> {
+async function changeKey(seen: Key, operation: object, mark = ""): Promise<Outcome> {
   const key = toBase64(seen.key);
-  const answer = await call<{
+  const answer = await callWith<{
     header: { revision: string };
     succeeded?: boolean;
     responses?: { response_range?: RangeAnswer }[];
-  }>("v3/kv/txn", {
+  }>(markHeader, mark, "v3/kv/txn", {
     compare: [{ key, target: "MOD", result: "EQUAL", mod_revision: String(seen.modified) }],
     success: [operation],
     failure: [{ request_range: { key } }],
@@ -90,4 +91,4 @@ export async function createKey(key: Bytes, value: Bytes, ttl: string): Promise<
 }
 
 export const deleteKey = (seen: Key): Promise<Outcome> =>
-  changeKey(seen, { request_delete_range: { key: toBase64(seen.key) } });
+  changeKey(seen, { request_delete_range: { key: toBase64(seen.key) } }, newMark("del"));

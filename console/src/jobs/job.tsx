@@ -7,6 +7,7 @@ import { Dialog, dropNote, tell } from "../parts/dialog.tsx";
 import { type Action, explain } from "../parts/small.tsx";
 import { t } from "../texts/texts.ts";
 import { useUnsaved } from "../unsaved.ts";
+import { newMark } from "./mark.ts";
 import { Tally } from "./tally.ts";
 
 export type Kind = keyof typeof t.jobDone;
@@ -21,7 +22,7 @@ export async function runJob(
   total: number,
   work: (tally: Tally) => Promise<void>,
 ): Promise<Tally> {
-  const tally = new Tally(total);
+  const tally = new Tally(total, newMark(kind));
   dropNote(); // the success of an earlier operation would pass for that of this one
   running.value = { title, kind, tally };
   try {

@@ -1,7 +1,8 @@
 // Divides a change of many keys into transactions that a member with the default limits accepts.
-import { CallError, call, num } from "../api.ts";
+import { CallError, callWith, type Int64, num } from "../api.ts";
 import type { RangeAnswer } from "../types.ts";
 import { inPlainWords } from "../texts/refusals.ts";
+import { markHeader } from "./mark.ts";
 import type { Tally, Why } from "./tally.ts";
 
 /** Write is the change of one key. It happens only if all its guards hold. */
@@ -42,6 +43,7 @@ export function* steps(writes: Write[]): Generator<Write[]> {
 }
 
 interface TxnAnswer {
+  header?: { revision: Int64 };
   succeeded?: boolean;
   responses?: { response_range?: RangeAnswer }[];
 }
@@ -73,12 +75,14 @@ export async function writeAll(writes: Write[], tally: Tally, hold = (_: Write, 
     if (part.length === 0 || tally.stopped) return;
     let answer: TxnAnswer;
     try {
-      answer = await tally.during(part.length, call<TxnAnswer>("v3/kv/txn", transaction(part)));
+      const sent = callWith<TxnAnswer>(markHeader, tally.mark, "v3/kv/txn", transaction(part));
+      answer = await tally.during(part.length, sent);
     } catch (e) {
       return failed(part, e);
     }
     if (answer.succeeded) {
       tally.done += part.length;
+      tally.revisions.push(String(num(answer.header?.revision)));
       return;
     }
     const revisions = (answer.responses ?? []).map((r) => num(r.response_range?.kvs?.[0]?.mod_revision));

@@ -15,7 +15,13 @@ export class Tally {
   /** The same operation would do the rest, and nothing else. */
   repeatable = true;
 
-  constructor(readonly total: number) {}
+  /** The revisions of its writes, as lists such as "5-9,12". */
+  readonly revisions: string[] = [];
+
+  constructor(
+    readonly total: number,
+    readonly mark = "", // that all its requests have
+  ) {}
 
   leave(why: Why, keys = 1): void {
     if (keys !== 0) this.left.set(why, (this.left.get(why) ?? 0) + keys);

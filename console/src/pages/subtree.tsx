@@ -3,10 +3,11 @@ import { signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, show, typed } from "../bytes.ts";
-import { editing, mayWriteBelow } from "../cluster.ts";
+import { editing, mayReadAll, mayWriteBelow } from "../cluster.ts";
 import { count, size } from "../format.ts";
 import { runJob, showCounts } from "../jobs/job.tsx";
 import { type Change, changeAll, importAll } from "../jobs/subtree.ts";
+import type { Tally } from "../jobs/tally.ts";
 import { useLoad } from "../load.ts";
 import { tell, tellError } from "../parts/dialog.tsx";
 import { Field, FormDialog, useForm } from "../parts/form.tsx";
@@ -14,6 +15,7 @@ import { type Action, Load } from "../parts/small.tsx";
 import { change, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { KeyValue, KeysPage, WatchersPage } from "../types.ts";
+import { union } from "../undo/revisions.ts";
 import { download } from "../value/view.tsx";
 import { exportLines, readExport } from "./exportfile.ts";
 import { mayImport } from "./importquestion.tsx";
@@ -74,7 +76,25 @@ async function importFile(file: File): Promise<void> {
     tally.leave("had-lease", leased);
     return importAll(pairs, tally);
   });
-  showCounts(title, "import", tally);
+  showCounts(title, "import", tally, undoOf(tally, commonPrefix(pairs.map((kv) => fromBase64(kv.key)))));
+}
+
+function commonPrefix(keys: Bytes[]): Bytes {
+  return keys.reduce((shared, key) => {
+    let length = shared.length;
+    while (!key.startsWith(shared.slice(0, length))) length--;
+    return shared.slice(0, length);
+  }, keys[0] ?? "");
+}
+
+/**
+ * undoOf is the button that previews the undo of an operation. The member adds the requests that got no answer,
+ * because they have the same mark. A user who may not read the whole prefix begins with one side.
+ */
+function undoOf(tally: Tally, prefix: Bytes, side = prefix): Action | undefined {
+  if (tally.revisions.length === 0) return undefined;
+  const params = { p: mayReadAll(prefix) ? prefix : side, id: union(tally.revisions) };
+  return { name: t.undo, run: () => go("undo", params) };
 }
 
 /** SubtreeJob shows what will happen, and starts it. */
@@ -90,8 +110,8 @@ async function run(title: string, what: Change, keys: number): Promise<void> {
   if (tally.error && tally.done + tally.unknown === 0) throw new Error(`${t.nothingChanged} ${tally.error}`);
   asked.value = undefined;
   const { kind, prefix, to } = what;
-  const undoable = kind === "delete" && tally.done + tally.unknown > 0;
-  showCounts(title, kind, tally, undoable ? { name: t.undo, run: () => go("undo", { p: prefix }) } : undefined);
+  const written = { delete: prefix, copy: to, move: commonPrefix([prefix, to]) }[kind];
+  showCounts(title, kind, tally, undoOf(tally, written, prefix));
   // Otherwise the user needs the old prefix: it has the rest.
   if (kind !== "delete" && tally.complete && route.value.page === "keys") {
     change({ p: to, k: undefined, tab: undefined });

@@ -10,7 +10,6 @@ const electionPause = 500;
 
 /** Remarks is what the member says about an undo, beside the counts. */
 export interface Remarks {
-  revisions: string[]; // of the writes
   findings: string[];
   missing: number;
   unchecked: boolean;
@@ -29,7 +28,7 @@ export function partsOf(ticked: Step[]): Step[][] {
 const wroteNothing = (e: unknown) => e instanceof CallError && e.fromMember;
 
 export class Undoing {
-  readonly remarks: Remarks = { revisions: [], findings: [], missing: 0, unchecked: false };
+  readonly remarks: Remarks = { findings: [], missing: 0, unchecked: false };
 
   constructor(
     private readonly prefix: Bytes,
@@ -44,7 +43,7 @@ export class Undoing {
       tally.done += done.written;
       tally.unknown += done.unsure ?? 0;
       for (const [why, keys] of Object.entries(done.left)) tally.leave(why as Reason, keys);
-      if (done.revisions) this.remarks.revisions.push(done.revisions);
+      if (done.revisions) tally.revisions.push(done.revisions);
       this.remarks.findings.push(...(done.findings ?? []));
       this.remarks.missing += done.missing ?? 0;
       this.remarks.unchecked ||= !!done.unchecked;
@@ -56,7 +55,7 @@ export class Undoing {
   private async send(part: Step[], tally: Tally): Promise<Outcome | undefined> {
     for (const end = Date.now() + electionWithin; !tally.stopped;) {
       try {
-        return await tally.during(part.length, apply(this.prefix, this.target, this.seen, part));
+        return await tally.during(part.length, apply(this.prefix, this.target, this.seen, part, tally.mark));
       } catch (e) {
         if (!wroteNothing(e)) tally.unknown += part.length;
         if (!wroteNothing(e) || !(e as CallError).unreachable || Date.now() > end) throw e;

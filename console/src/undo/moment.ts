@@ -2,7 +2,7 @@
 
 /** parseMoment reads "rev:812", or a past time in the browser's zone: "14:05", "2027-01-31 14:05:30.5". */
 export function parseMoment(text: string, now: Date): number | Date | undefined {
-  const revision = /^(?:rev:)?([1-9]\d{0,14})$/.exec(text.trim().replaceAll(",", ""));
+  const revision = /^(?:rev:)?([1-9]\d{0,14})$/.exec(text.trim().replace(/,(?=\d{3}(,|$))/g, ""));
   if (revision) return Number(revision[1]);
   const parts = /^(?:(\d{4}-\d\d-(\d\d))[ T])?(\d\d?)(:\d\d(?::\d\d(?:\.\d+)?)?)$/.exec(text.trim());
   if (!parts) return undefined;

@@ -14,9 +14,10 @@ import { t } from "../texts/texts.ts";
 import type { AccessAnswer } from "../types.ts";
 import { Findings } from "./key.tsx";
 import { type Target, timelineOf } from "./planner.ts";
-import { type Applied, PreviewOf } from "./preview.tsx";
+import { type Applied, OnlyAPart, PreviewOf } from "./preview.tsx";
 import { Reach } from "./reach.tsx";
-import { Moment, Runs } from "./timeline.tsx";
+import { union } from "./revisions.ts";
+import { isChosen, Moment, Runs } from "./timeline.tsx";
 
 const timelineEvery = 5000; // milliseconds; a search reads many revisions
 
@@ -52,9 +53,14 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const target = chosenTarget();
   const offered = timeline.data?.offered;
   const keysPrefix = timeline.data?.prefix ?? prefix;
+  const [cleared, setCleared] = useState(false); // the user has taken the last tick away
   useEffect(() => {
-    if (!target && offered) change({ id: offered }, true);
+    if (!target && offered && !cleared) change({ id: offered }, true);
   }, [!target, offered]);
+  const choose = (revisions: string) => {
+    setCleared(revisions === "");
+    change({ id: revisions, rev: undefined });
+  };
   useEffect(() => setResult(undefined), [id, rev]);
   if (timeline.error?.denied) return <OwnPrefixes />;
 
@@ -62,7 +68,8 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
     setResult(result);
     setRound(round + 1);
   };
-  const before = String(Number.parseInt(id, 10) - 1);
+  const chosen = timeline.data?.runs.filter((r) => isChosen(r, id)).map((r) => r.revisions) ?? [];
+  const before = String(Number.parseInt(union([id, ...chosen]), 10) - 1);
   const tabs = [
     { id: "run", name: t.onlyThisChange, to: address("undo", { p: prefix, id }) },
     { id: "since", name: t.alsoLaterChanges, to: address("undo", { p: prefix, id, rev: before }) },
@@ -76,7 +83,9 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
             {t.refresh}
           </button>
         </div>
-        <Load from={timeline}>{(found) => <Runs of={found} prefix={prefix} deeper={() => setDepth(depth + 1)} />}</Load>
+        <Load from={timeline}>
+          {(found) => <Runs of={found} prefix={prefix} choose={choose} deeper={() => setDepth(depth + 1)} />}
+        </Load>
         <Moment prefix={prefix} />
       </section>
       <section aria-label={t.preview}>
@@ -104,19 +113,20 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   );
 }
 
-function Result({ tally, remarks, prefix }: Applied & { prefix: Bytes }) {
-  const { revisions, findings, missing, unchecked } = remarks;
-  const whole = tally.complete && missing === 0 && findings.length === 0;
-  // The revisions of unknown writes are missing, so the link would take back only a part.
-  const takeBack = revisions.length > 0 && tally.unknown === 0;
+function Result({ tally, remarks, rest, outside, prefix }: Applied & { prefix: Bytes }) {
+  const { findings, missing, unchecked } = remarks;
+  const whole = tally.complete && missing === 0 && findings.length === 0 && rest === 0 && !outside;
+  const revisions = union(tally.revisions);
   return (
     <>
       <div class={whole ? "result" : "warning"} role="status">
         <Counts kind="undo" of={tally} />
-        {missing > 0 && t.goneAgain(count(missing))} {unchecked && t.checkWithKubectl}{" "}
-        {takeBack && <a href={address("undo", { p: prefix, id: revisions.join(",") })}>{t.undoTheUndo}</a>}
+        {rest > 0 && t.notUndone(count(rest))} {missing > 0 && t.goneAgain(count(missing))}{" "}
+        {unchecked && t.checkWithKubectl}{" "}
+        {revisions && <a href={address("undo", { p: prefix, id: revisions })}>{t.undoTheUndo}</a>}
       </div>
       <Findings of={findings} />
+      <OnlyAPart of={outside} />
     </>
   );
 }

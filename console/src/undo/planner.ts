@@ -18,7 +18,7 @@ export interface Kinds {
   deleted: number;
 }
 
-/** Run is one deliberate change: a request, the parts of a large change, or a loop of a script. */
+/** Run is one change: the requests that their sender has marked as one, a single request, or a loop of deletions. */
 export interface Run extends Kinds {
   first: number;
   last: number;
@@ -26,9 +26,10 @@ export interface Run extends Kinds {
   time: number; // 0 if it is not known
   user: string;
   other_user?: boolean; // whose name the user may not see
+  command?: string; // that has marked the change
   leased?: boolean; // it has deleted keys of one lease
   requests: number;
-  parts?: (Kinds & { revision: number; prefix: string })[]; // the newest requests, if there are several
+  parts?: (Kinds & { revision: number; prefix: string })[]; // the newest requests of a loop
   keys: number;
   key: string; // one of them, in base64
   partial?: boolean; // it may have begun earlier
@@ -61,6 +62,7 @@ export type Reason =
   | "no-setting"
   | "leased"
   | "released"
+  | "last-copy"
   | "harmful"
   | "denied"
   | "unchanged";
@@ -80,6 +82,7 @@ export interface Step {
   old?: Value;
   now?: Value;
   leased?: boolean;
+  origin?: string; // base64: the key from which the present value was moved
   object?: ObjectName;
   diff?: string[]; // of an object that exists at both moments
 }
@@ -98,6 +101,8 @@ export interface Outside {
 export interface Preview {
   steps: Step[];
   revision: number;
+  revisions?: string; // those of the target, with the rest of their changes
+  partial?: boolean; // the members have forgotten the start of a change
   too_large?: boolean; // for the console; steps is empty
   findings?: string[]; // of the checks for Kubernetes, in English
   command?: string; // set if the whole plan needs a pause of the controllers
@@ -130,10 +135,10 @@ export const previewOfKey = (key: Bytes, target: Target, signal: AbortSignal) =>
   ask<Preview>("preview", key, { ...target, exact: true }, signal);
 
 /** apply carries out the ticked steps of a preview. It names the keys that the preview would have left alone. */
-export function apply(prefix: Bytes, target: Target, seen: number, ticked: Step[]): Promise<Outcome> {
+export function apply(prefix: Bytes, target: Target, seen: number, ticked: Step[], mark: string): Promise<Outcome> {
   const keys = ticked.filter((s) => !s.left).map((s) => s.key);
   const named = ticked.filter((s) => s.left).map((s) => s.key);
-  return ask("apply", prefix, { ...target, seen, keys, named });
+  return ask("apply", prefix, { ...target, seen, keys, named, mark });
 }
 
 export const applyToKey = (key: Bytes, target: Target, seen: number) =>

@@ -23,6 +23,8 @@ export interface Applied {
   tally: Tally;
   remarks: Remarks;
   ticked: Set<string>;
+  rest: number; // keys of the preview that were not ticked
+  outside?: Outside;
 }
 
 interface Props {
@@ -37,9 +39,9 @@ const excerptLength = 60;
 const actions = ["bring-back", "reset", "delete"] as const;
 const colors = { "bring-back": "good", reset: "warn", delete: "bad" };
 
-/** The planner protects the keys of living programs, unless the user names them. */
+/** The planner protects the keys of living programs, and moved values, unless the user names them. */
 const mayName = (s: Step) =>
-  ["lock", "instance", "claim", "finished", "no-setting", "leased", "released"].includes(s.left ?? "");
+  ["lock", "instance", "claim", "finished", "no-setting", "leased", "released", "last-copy"].includes(s.left ?? "");
 
 /** matches wants each word of a filter in the key, or in the kind of its object. */
 function matches(s: Step, filter: string): boolean {
@@ -55,6 +57,9 @@ function commandFor(prefix: Bytes, { at, revisions }: Target): string {
   return `cairn undo ${flag} ${prefix[0] === "-" ? "-- " : ""}${shellQuote(prefix)}`;
 }
 
+/** wholeTarget has each change of which the address names a revision. */
+const wholeTarget = (named: Target, { revisions }: Preview): Target => (revisions ? { revisions } : named);
+
 export function PreviewOf(props: Props) {
   const loaded = useLoad((signal) => previewOf(props.prefix, props.target, signal), []);
   return (
@@ -69,8 +74,13 @@ export function PreviewOf(props: Props) {
           <>
             <NeedsPause command={preview.command} />
             <Findings of={preview.findings} />
-            <OnlyAPart of={preview.outside} />
-            {preview.steps.length > 0 ? <Steps {...props} preview={preview} /> : <Empty>{t.nothingDiffers}</Empty>}
+            {preview.partial && <p class="warning">{t.startForgotten}</p>}
+            {!props.before?.outside && <OnlyAPart of={preview.outside} />}
+            {preview.steps.length > 0 ? (
+              <Steps {...props} target={wholeTarget(props.target, preview)} preview={preview} />
+            ) : (
+              <Empty>{t.nothingDiffersHere}</Empty>
+            )}
           </>
         )
       }
@@ -79,7 +89,7 @@ export function PreviewOf(props: Props) {
 }
 
 /** OnlyAPart warns of the other side of a change, such as that of a move. */
-function OnlyAPart({ of }: { of?: Outside }) {
+export function OnlyAPart({ of }: { of?: Outside }) {
   if (!of) return null;
   if (of.keys === 0) return <p class="warning">{t.outsideUnchecked}</p>;
   const example = show(fromBase64(of.example));
@@ -87,11 +97,11 @@ function OnlyAPart({ of }: { of?: Outside }) {
     <div>
       <p class="warning">{t.onlyAPart(count(of.keys), count(of.deleted), example)}</p>
       <UndoCommand text={commandFor(fromBase64(of.folder), { revisions: of.revisions })} />
-      {of.both !== undefined && (
-        <p>
-          <a href={address("undo", { p: fromBase64(of.both), id: of.revisions })}>{t.previewBothSides}</a>
-        </p>
-      )}
+      <p>
+        <a href={address("undo", { p: fromBase64(of.both ?? of.folder), id: of.revisions })}>
+          {of.both === undefined ? t.previewOtherSide : t.previewBothSides}
+        </a>
+      </p>
     </div>
   );
 }
@@ -103,9 +113,7 @@ function Steps({ prefix, target, before, applied, preview }: Props & { preview: 
   const planned = shown.filter((s) => !s.left);
   const left = shown.filter((s) => s.left);
   // Since a moment, others may have written on purpose. So only deleted keys are ticked, as in `cairn undo --at`.
-  // After a move, a deletion alone would leave the keys under neither name.
-  const mayLose = (s: Step) => s.action !== "bring-back" && !!preview.outside?.deleted;
-  const usual = (s: Step) => !preview.command && !mayLose(s) && (target.revisions || s.action === "bring-back");
+  const usual = (s: Step) => !preview.command && (target.revisions || s.action === "bring-back");
   // After an undo, the keys that remain are those that the user did not want, and those that it has not reached.
   const suggested = (s: Step) => (before ? before.ticked.has(s.key) : usual(s));
   const [marked, setTicked] = useState(() => planned.filter(suggested));
@@ -118,12 +126,19 @@ function Steps({ prefix, target, before, applied, preview }: Props & { preview: 
     .join(" ");
   const run = async () => {
     const named = ticked.some((s) => s.left);
+    const lost = ticked.filter((s) => s.left === "last-copy");
+    const tickedKeys = new Set(ticked.map((s) => s.key));
+    // The member leaves these alone. Afterwards, the user can tick them as last copies.
+    const kept = ticked.filter((s) => !s.left && s.origin && !tickedKeys.has(s.origin));
+    const example = (steps: Step[]) => show(fromBase64(steps[0].key));
     const text = (
       <>
         <p>
           {summary} {t.laterWritesStay}
         </p>
-        {named && <p class="bad">{t.namedWarning}</p>}
+        {ticked.some((s) => s.left && s.left !== "last-copy") && <p class="bad">{t.namedWarning}</p>}
+        {lost.length > 0 && <p class="bad">{t.lastCopiesLost(count(lost.length), example(lost))}</p>}
+        {kept.length > 0 && <p class="warning">{t.lastCopiesStay(count(kept.length), example(kept))}</p>}
         <OnlyAPart of={preview.outside} />
       </>
     );
@@ -134,7 +149,13 @@ function Steps({ prefix, target, before, applied, preview }: Props & { preview: 
     const tally = await runJob(title, "undo", ticked.length, (tally) => undoing.run(ticked, tally));
     if (location.hash !== view) return showCounts(title, "undo", tally); // the user has gone back
     const unfinished = tally.notTried + tally.unknown > 0;
-    applied({ tally, remarks: undoing.remarks, ticked: new Set(unfinished ? ticked.map((s) => s.key) : []) });
+    applied({
+      tally,
+      remarks: undoing.remarks,
+      ticked: unfinished ? tickedKeys : new Set(),
+      rest: preview.steps.length - ticked.length,
+      outside: preview.outside,
+    });
   };
   const table = { target, ticked: marked, setTicked };
   return (

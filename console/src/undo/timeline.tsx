@@ -11,6 +11,7 @@ import { address, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { parseMoment } from "./moment.ts";
 import { type Kinds, pathOf, type Run, type Timeline } from "./planner.ts";
+import { isList, union, without } from "./revisions.ts";
 
 const kindsOf = (of: Kinds) => (["deleted", "changed", "added"] as const).filter((kind) => of[kind] > 0);
 
@@ -50,8 +51,21 @@ function Subjects({ of: r }: { of: Run }) {
   );
 }
 
-function Row({ of: r, prefix }: { of: Run; prefix: Bytes }) {
+/** isChosen tells whether some revisions have a change. For a marked change, one of them is enough. */
+export function isChosen(r: Run, revisions: string | undefined): boolean {
+  const rest = without(r.revisions, revisions ?? "");
+  return r.command ? rest !== r.revisions : rest === "";
+}
+
+interface Choice {
+  prefix: Bytes;
+  choose: (revisions: string) => void;
+}
+
+function Row({ of: r, prefix, choose }: { of: Run } & Choice) {
   const { id } = route.value.params;
+  const chosen = isChosen(r, id);
+  const command = r.command && (t.commands[r.command] ?? r.command);
   const user = r.other_user ? t.anotherUser : reveal(r.user);
   const { parts = [] } = r;
   const hasChosen = parts.some((p) => String(p.revision) === id);
@@ -60,19 +74,26 @@ function Row({ of: r, prefix }: { of: Run; prefix: Bytes }) {
     "aria-current": revisions === id || undefined,
   });
   return (
-    <>
-      <a class={colorOf(r)} {...link(r.revisions)}>
+    <div>
+      <input
+        type="checkbox"
+        aria-label={t.chooseToo(count(r.first))}
+        checked={chosen}
+        onChange={() => choose(chosen ? without(id, r.revisions) : union([id, r.revisions]))}
+      />
+      <a class={colorOf(r)} {...link(r.revisions)} aria-current={chosen || undefined}>
         <b>{titleOf(r)}</b>
         <span class="quiet">
           {r.time > 0 ? <Time ms={r.time} /> : `${t.revision} ${count(r.first)}`}
           {user && ` · ${user}`}
+          {command && ` · ${command}`}
         </span>
         <Subjects of={r} />
         {r.leased && <span class="quiet">{t.hadLease}</span>}
         {r.repeats && <span class="quiet">{t.earlierWrites(count(r.repeats))}</span>}
         {r.partial && <span class="warn">{t.mayBeLonger}</span>}
       </a>
-      {parts.length > 0 && (r.revisions === id || hasChosen) && (
+      {parts.length > 0 && (chosen || hasChosen) && (
         <details open={hasChosen} style={{ margin: "4px 0 4px 32px" }}>
           <summary>{t.chooseRequest(count(r.requests))}</summary>
           {parts.map((p) => (
@@ -85,7 +106,7 @@ function Row({ of: r, prefix }: { of: Run; prefix: Bytes }) {
           {parts.length < r.requests && <p class="quiet">{t.olderParts(count(r.first))}</p>}
         </details>
       )}
-    </>
+    </div>
   );
 }
 
@@ -98,14 +119,14 @@ function whyNoUser({ runs, no_users }: Timeline): string {
   return [unknown && t.userNotKnown, runs.some((r) => r.other_user) && t.onlyRootSeesUsers].filter(Boolean).join(" ");
 }
 
-export function Runs({ of, prefix, deeper }: { of: Timeline; prefix: Bytes; deeper: () => void }) {
+export function Runs({ of, deeper, ...choice }: { of: Timeline; deeper: () => void } & Choice) {
   const why = whyNoUser(of);
   return (
     <>
       <div class="runs">
         {of.runs.length === 0 && <Empty>{t.noChangesAfter(count(of.after))}</Empty>}
         {of.runs.map((r) => (
-          <Row key={r.first} of={r} prefix={prefix} />
+          <Row key={r.first} of={r} {...choice} />
         ))}
         {of.runs.length > 0 && of.after > 1 && <p class="quiet">{t.searchedAfter(count(of.after))}</p>}
         {of.more && (
@@ -149,6 +170,8 @@ export function Moment({ prefix }: { prefix: Bytes }) {
   const form = useForm("undo-moment", { moment: "" }, async (values) => {
     setWarning({ text: "", view: "" });
     const moment = parseMoment(values.moment, new Date());
+    const list = values.moment.replaceAll(" ", "");
+    if (moment === undefined && isList(list)) return go("undo", { p: prefix, id: union([list]) });
     if (moment === undefined) throw new Error(t.noMoment);
     // A read changes nothing, whatever becomes of it.
     const asRefusal = (e: unknown) => Promise.reject(new Error(explain(e)));
@@ -161,7 +184,7 @@ export function Moment({ prefix }: { prefix: Bytes }) {
   return (
     <Form of={form}>
       <div class="bar">
-        <Field of={form} name="moment" label={t.otherMoment} placeholder="14:05, rev:812" />
+        <Field of={form} name="moment" label={t.otherMoment} placeholder="14:05, rev:812, 83-87" />
         <button type="submit">{t.showMoment}</button>
       </div>
       {typeof typed === "number" && (

@@ -200,16 +200,16 @@ test("each change has its row and its counts, and the newest is chosen", async (
   await picture(chinese, "undo-rows-zh");
 });
 
-test("one revision of a loop can be undone", async () => {
+test("one revision of a loop of deletions can be undone", async () => {
   await fill(14, (i) => [`loop/${i}`, "good"]);
   const revisions = [];
-  for (let i = 0; i < 14; i++) revisions.push(Number((await put(`loop/${i}`, "bad")).header.revision));
+  for (let i = 0; i < 14; i++) revisions.push(Number(await commit(deletionOf(`loop/${i}`))));
   const only = (i) => page.getByRole("link", { name: `Only revision ${revisions[i].toLocaleString("en-GB")}` });
   // A member would part the loop at a pause. TestTheRowOfALoop has the form of this row.
-  const changed = (keys) => ({ added: 0, changed: keys, deleted: 0 });
-  const parts = revisions.map((revision, i) => ({ ...changed(1), revision, prefix: base64(`loop/${i}`) }));
+  const deleted = (keys) => ({ added: 0, changed: 0, deleted: keys });
+  const parts = revisions.map((revision, i) => ({ ...deleted(1), revision, prefix: base64(`loop/${i}`) }));
   const loop = {
-    ...changed(14), first: revisions[0], last: revisions[13], revisions: revisions.join(), time: 0, user: "root",
+    ...deleted(14), first: revisions[0], last: revisions[13], revisions: revisions.join(), time: 0, user: "root",
     keys: 14, key: base64("loop/0"), folder: base64("loop/"), subjects: [], requests: 14, parts: parts.reverse().slice(0, 10),
   };
   const page = await open("keys?p=loop/");
@@ -218,36 +218,147 @@ test("one revision of a loop can be undone", async () => {
   await editing(page);
   await page.getByText("Choose one of its 14 requests").click();
   await only(12).click();
-  await row(page, "loop/12").waitFor();
+  await page.getByText("1 key to bring back.").waitFor();
   await picture(page, "undo-loop");
   await apply(page, "Undone: 1 of 1 key.");
   await page.getByLabel("Or a time, or a revision").fill(String(revisions[0]));
   await only(0).click();
   await row(page, "loop/0").waitFor();
   await apply(page, "Undone: 1 of 1 key.");
-  assert.deepEqual(await Promise.all([0, 1, 12, 13].map((i) => value(`loop/${i}`))), ["good", "bad", "good", "bad"]);
+  assert.deepEqual(await Promise.all([0, 1, 12, 13].map((i) => value(`loop/${i}`))), ["good", undefined, "good", undefined]);
 });
 
-test("the undo of a Move brings the keys back to their old name", async () => {
-  await fill(130, (i) => [`live/${i}`, "x"]);
-  const revision = async () => Number((await call("v3/kv/range", { key: base64("any") })).header.revision);
-  const before = await revision();
-  const page = await open("keys?p=live/");
+test("the puts of a script are one row each, and a person chooses several", async () => {
+  await fill(4, (i) => [`script/${i}`, "good"]);
+  const revisions = [];
+  for (let i = 0; i < 4; i++) revisions.push(Number(await commit(putOf(`script/${i}`, "bad"))));
+  const page = await open("undo?p=script/");
+  await editing(page);
+  const box = (i) => page.getByLabel(`Undo the change from revision ${revisions[i].toLocaleString("en-GB")}`);
+  await page.getByText("1 key to reset.").waitFor();
+  await box(3).click();
+  await page.getByText("Choose a change on the timeline").waitFor();
+  await box(0).click();
+  await page.getByText("1 key to reset.").waitFor();
+  await box(2).click();
+  await page.getByText("2 keys to reset.").waitFor();
+  await picture(page, "undo-several");
+  await apply(page, "Undone: 2 of 2 keys.");
+  assert.deepEqual(Object.values(await keysBelow("script/")), ["good", "bad", "good", "bad"]);
+  await choose(page, `${revisions[0]}-${revisions[3]}`);
+  await page.getByText("2 keys to reset.").waitFor();
+});
+
+async function keysBelow(prefix) {
+  const { kvs = [] } = await call("v3/kv/range", { key: base64(prefix), range_end: base64(`${prefix}\x7f`) });
+  return Object.fromEntries(kvs.map((kv) => [atob(kv.key), atob(kv.value ?? "")]));
+}
+
+/** move moves a prefix in the console. between runs before each of its requests. */
+async function move(from, to, between = async () => {}) {
+  const page = await open(`keys?p=${from}`);
+  await page.route("**/v3/kv/txn", (r) => between().then(() => r.continue()));
   await editing(page);
   await press(page, "Actions for these keys");
   await press(page, "Move to another prefix");
-  await page.getByLabel("New prefix").fill("oops/");
+  await page.getByLabel("New prefix").fill(to);
   await confirm(page, "Move to another prefix");
-  await page.getByText("Moved: 130 of 130").waitFor();
-  const undo = await open(`undo?p=oops/&id=${before + 1}-${await revision()}`); // a pause would make two rows
+  await page.getByText(/Moved: ([\d,]+) of \1 /).waitFor();
+  return page;
+}
+
+test("the undo of one side of a Move keeps the values, and leads to both sides", async () => {
+  await fill(130, (i) => [`live/${i}`, "x"]);
+  await move("live/", "oops/");
+  const undo = await open("undo?p=oops/");
   await editing(undo);
   await undo.getByText(/only a part of a change.*live\//).waitFor();
-  await undo.getByText("No key is ticked.").waitFor();
+  await undo.getByText("No key is ticked. 130 keys left alone.").waitFor();
   await picture(undo, "undo-move");
   await undo.getByRole("link", { name: "Preview both sides of the change" }).click();
   await undo.getByText("130 keys to bring back. 130 keys to delete.").waitFor();
   await apply(undo, "Undone: 260 of 260 keys.");
   assert.deepEqual([await value("live/7"), await value("oops/7")], ["x", undefined]);
+});
+
+test("the undo of a Move leaves the keys that a program has put meanwhile", async () => {
+  await fill(1000, (i) => [`sd/config/${i}`, `${i}`]);
+  const want = await keysBelow("sd/");
+  let n = 0;
+  const order = async () => {
+    want[`sd/orders/${++n}`] = "paid";
+    await put(`sd/orders/${n}`, "paid");
+  };
+  await move("sd/config/", "sd/settings/", order);
+  for (let i = 0; i < 30; i++) await order();
+  const page = await open("undo?p=sd/");
+  await editing(page);
+  await page.getByRole("link", { name: /1,000 keys deleted, 1,000 keys added.*move/ }).click();
+  await page.getByText("1,000 keys to bring back. 1,000 keys to delete.").waitFor();
+  await picture(page, "undo-move-beside");
+  await apply(page, "Undone: 2,000 of 2,000 keys.");
+  assert.deepEqual(await keysBelow("sd/"), want);
+  await page.getByRole("link", { name: /1,000 keys deleted, 1,000 keys added.*undo/ }).waitFor();
+});
+
+const pause = () => new Promise((go) => setTimeout(go, 1700));
+for (const [name, from, to, pairs, between] of [
+  ["with a large value", "big/a/", "big/b/", [...Array(10).keys()].map((i) => [`big/a/${i}`, "x".repeat(i === 3 ? 400_000 : 1)])],
+  ["into its own prefix", "n/", "n/old/", ["n/k", "n/old/k", "n/z"].map((key) => [key, key])],
+  ["on a slow link", "slow/a/", "slow/b/", [...Array(100).keys()].map((i) => [`slow/a/${i}`, `${i}`]), pause],
+]) {
+  test(`a Move ${name} is one row, and its note undoes it`, async () => {
+    await fill(pairs.length, (i) => pairs[i]);
+    const page = await move(from, to, between);
+    await press(page, "Undo");
+    await page.locator(".runs [aria-current]", { hasText: "move" }).waitFor();
+    assert.equal((await titles(page)).length, 2, "the fill, and the move");
+    await apply(page, /Undone: (\d+) of \1 keys/);
+    await page.locator(".result").waitFor();
+    assert.deepEqual(await keysBelow(`${from.split("/")[0]}/`), Object.fromEntries(pairs));
+  });
+}
+
+test("the note after Delete all undoes that deletion, and nothing else", async () => {
+  await fill(20, (i) => [`app-${"abcde"[i % 5]}/${i}`, "x"]);
+  const want = { ...(await keysBelow("app-")), "app-a/new": "later" };
+  const page = await open("keys?p=app-");
+  await editing(page);
+  await press(page, "Actions for these keys");
+  await press(page, "Delete all");
+  await confirm(page, "Delete all");
+  await page.getByText("Deleted: 20 of 20").waitFor();
+  await put("app-a/new", "later");
+  await press(page, "Undo");
+  await apply(page, "Undone: 20 of 20 keys.");
+  assert.deepEqual(await keysBelow("app-"), want);
+});
+
+test("the last copy of a moved value goes only after a question", async () => {
+  await commit(putOf("r/db", "moved"), putOf("r/size", "1"));
+  const page = await move("r/", "r2/");
+  await put("r/db", "of a program");
+  await press(page, "Undo");
+  await row(page, "r2/db").getByText("it has the last copy of a moved value").waitFor();
+  await page.getByLabel("Filter").fill("r2/");
+  await press(page, "Apply");
+  await page.getByText(/leaves alone 1 ticked key, such as r2\/size/).waitFor();
+  await picture(page, "undo-last-copy-filter");
+  await confirm(page, "Apply");
+  await page.getByText("Undone: 0 of 1 key.").waitFor();
+  assert.equal(await value("r2/size"), "1");
+
+  await page.getByLabel("Tick all").check();
+  await apply(page, "Undone: 2 of 2 keys.");
+  await page.locator(".warning", { hasText: "Not undone: 2 keys." }).waitFor();
+  await picture(page, "undo-last-copy");
+  assert.deepEqual(await Promise.all(["r/db", "r/size", "r2/db", "r2/size"].map(value)), ["of a program", "1", "moved", undefined]);
+  await row(page, "r2/db").getByRole("checkbox").check();
+  await press(page, "Apply");
+  await page.getByText(/last copy of a moved value, such as r2\/db/).waitFor();
+  await confirm(page, "Apply");
+  await page.getByText("Undone: 1 of 1 key.").waitFor();
+  assert.equal(await value("r2/db"), undefined);
 });
 
 test("a deleted key with a TTL has a row, and an ended lease has none", async () => {
