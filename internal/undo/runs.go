@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
@@ -127,6 +129,8 @@ type RunFinder struct {
 	Author func(revision int64, key string, deleted bool) string
 	// WasDeleted, if set, tells the deletion of a key from the end of its lease.
 	WasDeleted func(revision int64, key string) bool
+	// IsTask, if set, tells a task from a setting whose name has the same form.
+	IsTask func(*client.KeyValue) bool
 	// Wants, if set, selects the runs that have at least one such change. They stay whole.
 	Wants func(key string, v intent.Verdict) bool
 
@@ -182,7 +186,11 @@ func (f *RunFinder) Add(c Change) intent.Verdict {
 	}
 	r.shared = len(shared)
 	r.counts[kind]++
-	r.add(c, layoutRoleOf(version))
+	role := layoutRoleOf(version)
+	if role == keylayout.RoleTask && f.IsTask != nil && !f.IsTask(version) {
+		role = keylayout.RoleSetting
+	}
+	r.add(c, role)
 	r.wanted = r.wanted || f.Wants == nil || f.Wants(key, v)
 	if r.changes > 1 { // an API server writes one key at a time
 		r.automatic, r.follows, r.helm = false, 0, intent.HelmRole{}

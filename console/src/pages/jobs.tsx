@@ -107,6 +107,8 @@ function Row({ job, now }: { job: Job; now: number }) {
       <td class="n">
         {job.period_seconds ? (
           periodOf(job.period_seconds)
+        ) : job.schedule ? (
+          <span class="mono">{reveal(job.schedule)}</span>
         ) : (
           <span class="quiet" title={pt.noPeriod}>
             {t.notKnown}

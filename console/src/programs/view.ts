@@ -33,6 +33,7 @@ export interface Job {
   ended?: string;
   result: string;
   period_seconds?: number;
+  schedule?: string; // a line of a crontab, in the place of a period
   last_failure?: string;
   last_success?: string;
   failed: boolean;

@@ -10,7 +10,9 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/programs/declared"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/intent"
 )
@@ -120,7 +122,9 @@ func searchRuns(
 	ctx context.Context, s *session, q *request, wants func(string, intent.Verdict) bool,
 ) (*timeline, error) {
 	out := &timeline{Runs: []run{}, After: max(1, s.revision-firstSearch<<(2*q.Depth))}
-	finder := &undo.RunFinder{SeesPuts: true, Wants: wants}
+	queues := declared.NewJudge(s.client)
+	finder := &undo.RunFinder{SeesPuts: true, Wants: wants,
+		IsTask: func(kv *client.KeyValue) bool { return queues.IsTask(ctx, kv) }}
 	err := s.historyAt(out.After).Changes(ctx, q.choice().Range, func(c undo.Change) error {
 		finder.Add(c)
 		// A user who has typed a whole key wants to see each of its writes.

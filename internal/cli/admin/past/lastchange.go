@@ -8,6 +8,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/programs/declared"
 	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/undo"
 )
@@ -24,8 +25,11 @@ type Offer struct {
 func (o *OldKeys) LastChange(ctx context.Context, c *client.Client, flags string) (Offer, error) {
 	h := &history{Session: o.Session, Selection: o.Selection, archive: o.Archive, kubernetes: true,
 		quiet: true, undoFlags: flags, describe: func(*Revision) {}}
+	queues := declared.NewJudge(c)
+	isTask := func(kv *client.KeyValue) bool { return queues.IsTask(ctx, kv) }
 	h.sink = func(c Change) error {
 		if h.has(string(c.Kv.Key)) {
+			h.runs.IsTask = isTask // each search has a new finder
 			h.addToRuns(c)
 		}
 		return nil

@@ -65,10 +65,12 @@ func TestAFinishedTaskStaysAway(t *testing.T) {
 func TestAnUndoOfOneQueueLeavesOutItsFinishedTasks(t *testing.T) {
 	m := clitest.Start(t, commands)
 	take := startWorker(m, "first", "second")
+	added := m.Put(0)
 	require.NoError(t, take().Done(t.Context()))
 	second := take()
 	m.OK("del queues/mails/ --prefix")
-	require.Contains(t, m.OK("undo queues/mails/ --yes"), "a task that a worker has finished")
+	require.Contains(t, m.OK("undo queues/mails/ --at "+added), "a task that a worker has finished")
+	m.OK("undo queues/mails/ --yes")
 	require.Equal(t, []string{"queues/mails/" + second.ID},
 		strings.Fields(m.OK("get queues/mails/ --prefix --keys-only")))
 
