@@ -79,11 +79,11 @@ func (p *Plan) Close() {
 // Compare fills the plan. It writes nothing.
 func (p *Plan) Compare(ctx context.Context) (err error) {
 	consider := func(d difference) error { return p.consider(ctx, d) }
-	present := p.choice.Read(ctx, p.cluster.Client)
+	present := func(r Range) bulk.KeyStream { return r.Read(ctx, p.cluster.Client) }
 	if p.choice.Revisions != nil {
 		err = eachReverted(ctx, p.source, present, p.choice, consider)
 	} else {
-		err = bulk.JoinKeys(p.source.Keys(ctx, p.choice.Range), present,
+		err = bulk.JoinKeys(p.source.Keys(ctx, p.choice.Range), present(p.choice.Range),
 			func(old, now *client.KeyValue) error {
 				return consider(difference{old: old, now: now})
 			})

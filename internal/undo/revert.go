@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/bulk"
@@ -16,7 +19,7 @@ const maxOverwritten = 10_000
 // eachReverted calls a function for each key that the chosen revisions have changed. The old value
 // is that of the last other write, which may lie between two of these revisions.
 func eachReverted(
-	ctx context.Context, source Source, present bulk.KeyStream, choice Choice,
+	ctx context.Context, source Source, read func(Range) bulk.KeyStream, choice Choice,
 	each func(difference) error,
 ) error {
 	for _, err := range source.Keys(ctx, choice.Range) { // the source must reach the moment
@@ -31,9 +34,13 @@ func eachReverted(
 	defer changes.Close()
 	var ordinary Revisions           // the chosen ones with a key that is no lock or instance
 	overwritten := map[string]bool{} // objects of Kubernetes
+	parts := changedParts{whole: choice.Range, exact: map[string]bool{}}
 	err := source.Changes(ctx, choice.Range, func(c Change) error {
 		if c.Revision < choice.Revisions.First() || !choice.has(c.Kv.Key) {
 			return nil
+		}
+		if choice.Revisions.Has(c.Revision) {
+			parts.add(string(c.Kv.Key))
 		}
 		if c.Revision > ordinary.Last() && choice.Revisions.Has(c.Revision) &&
 			cmp.Or(roleOf(c.Kv), roleOf(c.Previous)) == "" {
@@ -69,7 +76,7 @@ func eachReverted(
 			return yield(&client.KeyValue{Key: []byte(k.last.Key)})
 		})
 	})
-	return bulk.JoinKeys(touched, present, func(changed, now *client.KeyValue) error {
+	return bulk.JoinKeys(touched, parts.keys(read), func(changed, now *client.KeyValue) error {
 		if changed == nil {
 			return nil
 		}
@@ -78,6 +85,44 @@ func eachReverted(
 			return nil
 		}
 		return each(d)
+	})
+}
+
+// maxChangedParts bounds the reads that take the place of one read of the whole prefix.
+const maxChangedParts = 8
+
+// changedParts has the keys and folders of a prefix that some revisions have changed. The two sides
+// of a small move may have nothing in common but the whole store.
+type changedParts struct {
+	whole Range
+	exact map[string]bool // by name: whether it is a key
+}
+
+func (p changedParts) add(key string) {
+	if len(p.exact) > maxChangedParts {
+		return
+	}
+	rest := strings.TrimPrefix(key, p.whole.Prefix)
+	if i := strings.IndexByte(rest, '/'); i >= 0 {
+		p.exact[key[:len(key)-len(rest)+i+1]] = false
+	} else {
+		p.exact[key] = true
+	}
+}
+
+// keys returns at least the present keys of the parts.
+func (p changedParts) keys(read func(Range) bulk.KeyStream) bulk.KeyStream {
+	if len(p.exact) > maxChangedParts {
+		return read(p.whole)
+	}
+	return bulk.StreamOf(func(each func(*client.KeyValue) error) error {
+		for _, name := range slices.Sorted(maps.Keys(p.exact)) {
+			part := Range{Prefix: name, Exact: p.exact[name], Match: p.whole.Match}
+			if err := bulk.EachKey(read(part), each); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 

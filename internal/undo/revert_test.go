@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -47,7 +48,7 @@ func TestARevertTrustsNoHistoryThatLacksSomething(t *testing.T) {
 			}
 			return each(now)
 		})
-		return eachReverted(t.Context(), source, present, choice, func(d difference) error {
+		return eachReverted(t.Context(), source, readerOf(present), choice, func(d difference) error {
 			step = choice.decide(d)
 			return nil
 		})
@@ -99,9 +100,46 @@ func TestARevertOfADeletionLeavesOtherKeysAndLaterWrites(t *testing.T) {
 		Revisions: Revisions{{First: 3, Last: 3}}}
 
 	changedLater := map[string]bool{}
-	require.NoError(t, eachReverted(t.Context(), source, present, choice, func(d difference) error {
+	require.NoError(t, eachReverted(t.Context(), source, readerOf(present), choice, func(d difference) error {
 		changedLater[string(d.old.Key)] = d.changedLater
 		return nil
 	}))
 	require.Equal(t, map[string]bool{"chosen": false, "written again": true}, changedLater)
+}
+
+// readerOf returns the read of a cluster with some keys.
+func readerOf(all bulk.KeyStream) func(Range) bulk.KeyStream {
+	return func(r Range) bulk.KeyStream {
+		return bulk.StreamOf(func(each func(*client.KeyValue) error) error {
+			return bulk.EachKey(all, func(kv *client.KeyValue) error {
+				key := string(kv.Key)
+				if key == r.Prefix || (!r.Exact && strings.HasPrefix(key, r.Prefix)) {
+					return each(kv)
+				}
+				return nil
+			})
+		})
+	}
+}
+
+func TestOnlyTheChangedFoldersAreRead(t *testing.T) {
+	parts := changedParts{whole: Range{Prefix: "a"}, exact: map[string]bool{}}
+	var read []Range
+	list := func() {
+		read = nil
+		require.NoError(t, bulk.EachKey(parts.keys(func(r Range) bulk.KeyStream {
+			read = append(read, r)
+			return func(func(*client.KeyValue, error) bool) {}
+		}), nil))
+	}
+	for _, key := range []string{"ab/x/1", "a/1", "a-b", "ab/2"} {
+		parts.add(key)
+	}
+	list()
+	require.Equal(t, []Range{{Prefix: "a-b", Exact: true}, {Prefix: "a/"}, {Prefix: "ab/"}}, read)
+	for i := range maxChangedParts {
+		parts.add("a" + strings.Repeat("x", i+1))
+	}
+	list()
+	require.Equal(t, []Range{parts.whole}, read)
 }

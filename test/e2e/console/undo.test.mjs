@@ -341,6 +341,7 @@ test("the last copy of a moved value goes only after a question", async () => {
   await press(page, "Undo");
   await row(page, "r2/db").getByText("it has the last copy of a moved value").waitFor();
   await page.getByLabel("Filter").fill("r2/");
+  await page.getByText("The filter leaves out 2 keys.").waitFor();
   await press(page, "Apply");
   await page.getByText(/leaves alone 1 ticked key, such as r2\/size/).waitFor();
   await picture(page, "undo-last-copy-filter");

@@ -57,7 +57,8 @@ func TestAFinishedTaskStaysAway(t *testing.T) {
 
 	require.Contains(t, m.OK("undo queues/"), "The last deletion: 1 key in 1 request")
 	require.Contains(t, m.OK("undo queues/ --yes --at "+at), "a task that a worker has finished")
-	require.Equal(t, map[string]string{"queues/size": "1"}, m.All())
+	require.Equal(t, "1", m.All()["queues/size"])
+	require.Empty(t, m.OK("get queues/mails/ --prefix"))
 	m.OK("undo queues/ --yes --at " + at + " --include queues/mails/" + first.ID)
 	require.Equal(t, "first", m.All()["queues/mails/"+first.ID])
 }
