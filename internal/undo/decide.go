@@ -52,7 +52,7 @@ const (
 	NoSetting    Reason = "no-setting"    // it is a task, a drain mark or the record of a job
 	Leased       Reason = "leased"        // a program has bound it to its lease since
 	Released     Reason = "released"      // its owner may have let it go: see judgeLeased
-	LastCopy     Reason = "last-copy"     // of a moved value, which does not come back to Step.Origin
+	LastCopy     Reason = "last-copy"     // of a value that does not go back to Step.Origin
 	Harmful      Reason = "harmful"       // a check for Kubernetes says so: see Plan.Findings
 )
 

@@ -69,7 +69,8 @@ func Offered(edits []Edit) (_ Edit, found bool) {
 }
 
 // Edits returns the newest edits first. Each kind has room for n, so that many new keys hide no
-// deletion. So have the marked changes, which no program's writes must hide. Call it after the last Add.
+// deletion. The marked changes have their own room, so that no program's writes hide them.
+// Call it after the last Add.
 func (f *RunFinder) Edits(n int) (edits []Edit) {
 	f.finish()
 	type room struct {

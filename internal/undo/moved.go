@@ -77,11 +77,13 @@ func (o *origins) add(c Change) {
 // sort follows the last add.
 func (o *origins) sort() {
 	for _, keys := range o.byValue {
-		slices.SortFunc(keys, func(a, b origin) int { return cmp.Compare(a.backwards, b.backwards) })
+		slices.SortFunc(keys, func(a, b origin) int {
+			return cmp.Compare(a.backwards, b.backwards)
+		})
 	}
 }
 
-// nearest chooses, among the keys that have lost a value, the one whose name ends like the holder's.
+// nearest chooses the key that has lost a value, and whose name ends most like the holder's.
 func (o *origins) nearest(value movedValue, holder string) (best origin, found bool) {
 	keys, name := o.byValue[value], reversed(holder)
 	i, _ := slices.BinarySearchFunc(keys, name, func(o origin, name string) int {

@@ -28,8 +28,8 @@ type Plan struct {
 	OnObject func(kube.Root, kube.Key, bulk.Write)
 	// Whole makes EachMissing report a key also if somebody has deleted it before its write.
 	Whole bool
-	// WideSource and Readable serve the search beyond the selection. By default, they are the plan's
-	// source and Cluster.Access.
+	// WideSource and Readable serve the search beyond the selection. By default, they are the
+	// plan's source and Cluster.Access.
 	WideSource Source
 	Readable   *inspectpb.AccessAnswer
 

@@ -48,7 +48,8 @@ func TestARevertTrustsNoHistoryThatLacksSomething(t *testing.T) {
 			}
 			return each(now)
 		})
-		return eachReverted(t.Context(), source, readerOf(present), choice, func(d difference) error {
+		read := readerOf(present)
+		return eachReverted(t.Context(), source, read, choice, func(d difference) error {
 			step = choice.decide(d)
 			return nil
 		})
@@ -100,7 +101,8 @@ func TestARevertOfADeletionLeavesOtherKeysAndLaterWrites(t *testing.T) {
 		Revisions: Revisions{{First: 3, Last: 3}}}
 
 	changedLater := map[string]bool{}
-	require.NoError(t, eachReverted(t.Context(), source, readerOf(present), choice, func(d difference) error {
+	read := readerOf(present)
+	require.NoError(t, eachReverted(t.Context(), source, read, choice, func(d difference) error {
 		changedLater[string(d.old.Key)] = d.changedLater
 		return nil
 	}))

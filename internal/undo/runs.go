@@ -321,7 +321,7 @@ func (f *RunFinder) Runs(kind RunKind, n int) (runs []Run) {
 	return runs[:min(n, len(runs))]
 }
 
-// LastOverwrite returns the newest request that overwrites keys, with the rest of its marked change.
+// LastOverwrite returns the newest request that overwrites keys, with the rest of its change.
 // Unlike a run, it has no write of somebody else.
 func (f *RunFinder) LastOverwrite() (_ Run, found bool) {
 	groups := f.wantedGroups(Overwrite)

@@ -20,6 +20,7 @@ import (
 	"github.com/cairn-kv/cairn/client/lock"
 	"github.com/cairn-kv/cairn/client/queue"
 	"github.com/cairn-kv/cairn/internal/programs/keylayout"
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -40,6 +41,7 @@ var habits = []habit{
 	{"services with curl", 2 * time.Minute, registerAtURL},
 	{"heartbeats with curl", 30 * time.Second, putHeartbeatAtURL},
 	{"keys that end in each way", 20 * time.Second, endKeysInTurn},
+	{"marked changes", 5 * time.Minute, makeMarkedChange},
 	{"queues that a member views", time.Minute, viewQueues},
 	{"users", 5 * time.Minute, addAndDeleteUser},
 	{"visits of the console", 5 * time.Minute, visitConsole},
@@ -272,6 +274,16 @@ func monitor(ctx context.Context, l *life, _ int) (err error) {
 	note(console.Tree(ctx, &inspectpb.TreeRequest{}))
 	note(console.Leases(ctx, &inspectpb.LeasesRequest{}))
 	note(nil, l.request(ctx, http.MethodGet, l.urls[0]+"/readyz"))
+	return err
+}
+
+// makeMarkedChange leaves two marks. Their table is bounded by its count.
+func makeMarkedChange(ctx context.Context, l *life, n int) error {
+	ctx, key := changemark.Begin(ctx, changemark.Apply), fmt.Sprint("marked/", n)
+	_, err := l.cairn.Txn(ctx).Then(client.OpPut(key, "")).Commit()
+	if err == nil {
+		_, err = l.cairn.Delete(ctx, key)
+	}
 	return err
 }
 

@@ -76,7 +76,7 @@ type extentWorld struct {
 func newExtentWorld(t *testing.T, chance *rand.Rand) *extentWorld {
 	features := virtual.Features{Voters: 1 + 2*chance.IntN(2), Passwords: chance.IntN(2) == 0,
 		LocalHistory: chance.IntN(3) > 0,
-		Configure:    func(_ *virtual.Member, cfg *config.Config) { cfg.MaxRequestBytes = 96 << 10 }}
+		Configure:    func(_ *virtual.Member, c *config.Config) { c.MaxRequestBytes = 96 << 10 }}
 	if chance.IntN(2) == 0 {
 		features.ClientDistance = 350 * time.Millisecond
 	}
@@ -141,7 +141,8 @@ func (w *extentWorld) move(from, to string) {
 	slices.SortStableFunc(keys, func(a, b string) int { return len(b) - len(a) })
 	for len(keys) > 0 {
 		var ops []client.Op
-		for size, most := 0, 1+w.chance.IntN(30); len(keys) > 0 && size < 40<<10 && most > 0; most-- {
+		size, most := 0, 1+w.chance.IntN(30)
+		for len(keys) > 0 && size < 40<<10 && len(ops) < 2*most {
 			key, renamed := keys[0], to+strings.TrimPrefix(keys[0], from)
 			if slices.ContainsFunc(ops, func(op client.Op) bool {
 				return string(op.KeyBytes()) == renamed
@@ -267,7 +268,7 @@ func (w *extentWorld) changeAndUndo(change extentChange) {
 		}
 	}
 
-	if revisions = w.revisionsAfter(undoBegan); revisions != nil {
+	if revisions := w.revisionsAfter(undoBegan); revisions != nil {
 		w.ageHistory()
 		w.checkTimelines(undoBegan, changemark.Undo, revisions)
 		one := revisions[w.chance.IntN(len(revisions))]
@@ -310,7 +311,8 @@ func (w *extentWorld) revisionsAfter(revision int64) (revisions []int64) {
 	end := w.do(clientv3.OpPut("t/order-end", "")) // as a program's key
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
-	for resp := range w.client.Watch(ctx, "t/", clientv3.WithPrefix(), clientv3.WithRev(revision+1)) {
+	watch := w.client.Watch(ctx, "t/", clientv3.WithPrefix(), clientv3.WithRev(revision+1))
+	for resp := range watch {
 		require.NoError(w.t, resp.Err())
 		for _, e := range resp.Events {
 			if e.Kv.ModRevision == end {
@@ -347,7 +349,9 @@ func (w *extentWorld) checkTimelines(after int64, command string, revisions []in
 		k := w.cluster.Cairn(m.URL())
 		past := inspectpb.NewPastClient(k.ActiveConnection())
 		history := undo.History{Client: k, Revision: after,
-			Page: func(ctx context.Context, q *inspectpb.ChangesRequest) (*inspectpb.ChangesPage, error) {
+			Page: func(
+				ctx context.Context, q *inspectpb.ChangesRequest,
+			) (*inspectpb.ChangesPage, error) {
 				return past.Changes(ctx, q)
 			}}
 		finder := undo.RunFinder{SeesPuts: true}

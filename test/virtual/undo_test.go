@@ -217,7 +217,8 @@ func (o *undoOperator) try(line string) (output string, code int) {
 		Stdout: &out, Stderr: &out, Environ: o.environ, Context: o.t.Context(),
 		Signals: make(chan os.Signal), DialOptions: []grpc.DialOption{o.cluster.Dialer()},
 		Extend: func(s *frame.Session) {
-			s.Add("", undo.Command(s), past.HistoryCommand(s), apply.Command(s), dump.LoadCommand(s))
+			s.Add("", undo.Command(s), past.HistoryCommand(s), apply.Command(s),
+				dump.LoadCommand(s))
 		}}
 	code = p.Run()
 	return line + "\n" + out.String(), code

@@ -451,7 +451,6 @@ export const en = {
     import: "import",
   } as Record<string, string>,
   startForgotten: "The members have forgotten where this change began. The undo covers only its later part.",
-  nothingDiffersHere: "These keys have nothing to undo.",
   notUndone: (n: string) => `Not undone: ${counted(n, "key")}. The list below has them.`,
   lastCopiesLost: (n: string, example: string) =>
     `You have ticked the last copy of a moved value, such as ${example}. The undo loses ${counted(n, "such value")}.`,
@@ -487,7 +486,7 @@ export const en = {
   onlyThisChange: "Only this change",
   alsoLaterChanges: "This and all later changes",
   changesAfter: (revision: string) => `All changes after revision ${revision}`,
-  nothingDiffers: "There is nothing to undo: all is as it was.",
+  nothingDiffers: "There is nothing to undo for these keys.",
   undoTooLarge: "This undo is too large for the console. Choose a longer prefix, or run this command.",
   undoDoes: "If ticked, undo will",
   undoActions: { "bring-back": "bring it back", reset: "reset it", delete: "delete it" },

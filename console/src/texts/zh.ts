@@ -438,7 +438,6 @@ export const zh: Texts = {
     import: "导入",
   },
   startForgotten: "成员已不记得这次变更从哪里开始。撤销只覆盖它的后一部分。",
-  nothingDiffersHere: "这些键没有可撤销的内容。",
   notUndone: (count) => `未撤销：${count} 个键，见下面的列表。`,
   lastCopiesLost: (count, example) =>
     `你勾选的 ${count} 个键（例如 ${example}）保存着被移动的值的最后一份副本。之后没有任何键再有这个值。`,
@@ -473,7 +472,7 @@ export const zh: Texts = {
   onlyThisChange: "仅这次变更",
   alsoLaterChanges: "这次及之后的所有变更",
   changesAfter: (revision) => `修订版本 ${revision} 之后的所有变更`,
-  nothingDiffers: "没有可撤销的内容：一切与当时相同。",
+  nothingDiffers: "这些键没有可撤销的内容。",
   undoTooLarge: "这次撤销超出了控制台的上限。请选择更长的前缀，或执行下面的命令。",
   undoDoes: "勾选后的操作",
   undoActions: { "bring-back": "找回", reset: "重置", delete: "删除" },

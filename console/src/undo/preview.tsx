@@ -79,7 +79,7 @@ export function PreviewOf(props: Props) {
             {preview.steps.length > 0 ? (
               <Steps {...props} target={wholeTarget(props.target, preview)} preview={preview} />
             ) : (
-              <Empty>{t.nothingDiffersHere}</Empty>
+              <Empty>{t.nothingDiffers}</Empty>
             )}
           </>
         )
