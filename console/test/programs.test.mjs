@@ -14,7 +14,7 @@ const goSource = (...folders) =>
     .join("\n");
 
 test("each cause that has a translation is one that cairn writes", () => {
-  const source = goSource("wire/{overview,roster,taskstate}", "cli/app/{rollout,queuecmd,supervise,supervise/service}");
+  const source = goSource("programs/{overview,roster,taskstate,rollout,service}", "cli/app/{queuecmd,supervise}");
   for (const words of causes.flatMap(([english]) => english.split("%"))) assert.ok(source.includes(words), words);
 });
 

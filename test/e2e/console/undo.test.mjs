@@ -180,6 +180,7 @@ test("each change has its row and its counts, and the newest is chosen", async (
   await commit(putOf("rows/a", "3"), putOf("rows/b", "3"));
   await commit(putOf("rows/e", "3"), putOf("rows/f", "3"));
   await put("rows/new", "1");
+  await put("rows/mails.taken/queue.taken/attempts/0000000000000000000", '{"version":1}'); // it is a queue
   await put("rows/mails/1799155200418230114", "a task");
   await put("rows/web/10.0.0.1:80", "10.0.0.1:80", await newLease());
   await lock("rows/lock", await newLease());
