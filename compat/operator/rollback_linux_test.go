@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/release"
 )
 
 // These are the last releases with the protocol levels 2 and 3.
@@ -85,16 +86,11 @@ func TestRollback(t *testing.T) {
 	run(t, process.Binary, "member", "heal", "--endpoints", first.URL())
 	roll(previous, c.Members...)
 	roll("", c.Members...)
-
-	// Both releases have the same format.
-	require.Contains(t, betweenElections(t, 0, "upgrade", "finish", "--endpoints", first.URL()),
-		"already")
-	roll(previous, first)
 	c.finish(c.Group)
 }
 
 func TestANewFormatWaitsForTheFinish(t *testing.T) {
-	for _, version := range []string{level2Release, level3Release} {
+	for _, version := range []string{level2Release, level3Release, release.Previous} {
 		t.Run(version, func(t *testing.T) { fromRelease(t, version, raiseFormat) })
 	}
 }

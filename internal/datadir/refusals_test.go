@@ -114,9 +114,9 @@ func TestARefusalChangesNothing(t *testing.T) {
 		commands string
 		want     string // of the first command
 	}{
-		"newer format":   {used, writing("format", "5\nmore\n"), all, "has format 5"},
+		"newer format":   {used, writing("format", "99\nmore\n"), all, "has format 99"},
 		"damaged format": {used, writing("format", ""), all, "no format number"},
-		"newer, beside":  {format1, writing("format", "5\n"), all, "has format 5"},
+		"newer, beside":  {format1, writing("format", "99\n"), all, "has format 99"},
 		"bad current":    {used, writing("current", "x"), all, "which is no database"},
 		"lost marker":    {used, losing("marker.manifest"), all, "with its empty files"},
 		"lost manifest":  {used, losing("/MANIFEST"), all, "cannot be read"},

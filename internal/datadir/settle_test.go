@@ -120,7 +120,7 @@ func isSettled(t *testing.T, d Dir) {
 	start.Close()
 	format := "2\n"
 	if start.Holds.History != nil { // the member was restored
-		format = "4\n"
+		format = fmt.Sprintln(Format)
 	}
 	require.Equal(t, format, files["/data/member/format"])
 	require.Equal(t, "for a newer cairn: db\n", files["/data/member/current"])

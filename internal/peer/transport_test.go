@@ -32,6 +32,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -330,7 +331,7 @@ func TestWithoutLimits(t *testing.T) {
 	expect(cluster.ID(3), true, true)
 	come("3", nil)
 	expect(cluster.ID(3), false, true)
-	require.EqualValues(t, 4, a.t.Level(2))
+	require.EqualValues(t, wire.CurrentLevel, a.t.Level(2))
 	require.EqualValues(t, 0, a.t.Level(3))
 	come("3", newTestMember(t, 3, nil).t.me.head)
 	expect(cluster.ID(0), false, false)

@@ -19,13 +19,14 @@ func TestAMemberWithALocalHistoryRollsBack(t *testing.T) {
 	old, dir := must(Build("0.9.0"))(t), t.TempDir()
 	m := process.NewMember(t, "m", "--history-keep=1h", "--audit-log", dir+"/audit.log",
 		"--log-level=debug")
+	m.Program = old // a cluster that today's program founds has a newer format
+	m.Start()
+	m.Out.Await(t, "the data have a history")
+	m.Stop()
 	var history string
 	for i, program := range []string{process.Binary, old, process.Binary} {
 		m.Program = program
 		m.Start()
-		if i == 0 {
-			m.Out.Await(t, "the data have a history")
-		}
 		run := func(args ...string) string {
 			return string(must(output(dir, program, append(args, "--endpoints", m.URL())...))(t))
 		}

@@ -42,11 +42,11 @@ func TestANewerFormatIsRefused(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	p.Kill()
-	require.NoError(t, os.WriteFile(filepath.Join(p.Dir, "member", "format"), []byte("5\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(p.Dir, "member", "format"), []byte("99\n"), 0o600))
 	root := filepath.Dir(p.Dir)
 	before, other := hashTree(t, root), filepath.Join(root, "other")
 	p.PeerTLS = true
-	require.Contains(t, p.Refusal("--peer-auto-tls", "--force-new-cluster"), "has format 5")
+	require.Contains(t, p.Refusal("--peer-auto-tls", "--force-new-cluster"), "has format 99")
 	for _, args := range [][]string{
 		{"verify", "--data-dir", p.Dir},
 		{"inspect", "wal", p.Dir},
@@ -56,7 +56,7 @@ func TestANewerFormatIsRefused(t *testing.T) {
 	} {
 		out, err := exec.Command(process.Binary, args...).CombinedOutput()
 		require.Error(t, err, args)
-		require.Contains(t, string(out), "has format 5", args)
+		require.Contains(t, string(out), "has format 99", args)
 	}
 	require.Equal(t, before, hashTree(t, root))
 }
