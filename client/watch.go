@@ -121,6 +121,8 @@ type watcher struct {
 	remote pb.WatchClient
 	opts   []grpc.CallOption
 	c      *Client
+	// isGRPC is false for a remote of the program, whose streams may never give a header.
+	isGRPC bool
 
 	ctx    context.Context // ends with Close or with the client
 	cancel context.CancelFunc
@@ -132,7 +134,7 @@ type watcher struct {
 // NewWatcher returns a Watcher that sends its requests through c.
 func NewWatcher(c *Client) Watcher {
 	w := newWatcher(pb.NewWatchClient(c.conn), c)
-	w.opts = []grpc.CallOption{grpc.ForceCodecV2(eventcodec.Codec{})}
+	w.opts, w.isGRPC = []grpc.CallOption{grpc.ForceCodecV2(eventcodec.Codec{})}, true
 	return w
 }
 

@@ -122,7 +122,7 @@ func (ws *watchStream) serve(
 		if err != nil {
 			return err
 		}
-		if first {
+		if first && ws.w.isGRPC {
 			c.header, _ = stream.Header() // without it, the history is unknown
 		}
 		if !ws.report(ctx, watchEvent{conn: c, resp: resp}) {

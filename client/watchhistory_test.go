@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"testing"
@@ -8,8 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -90,4 +94,30 @@ func TestACacheOfARestoredCluster(t *testing.T) {
 		return maps.Equal(want, maps.Collect(cache.All()))
 	})
 	require.EqualValues(t, 4, cache.Revision())
+}
+
+// withoutHeaders is a remote whose streams never give a header, as etcd's adapter in a process.
+type withoutHeaders struct{ pb.WatchClient }
+
+type streamWithoutHeader struct{ pb.Watch_WatchClient }
+
+func (w withoutHeaders) Watch(
+	ctx context.Context, opts ...grpc.CallOption,
+) (pb.Watch_WatchClient, error) {
+	stream, err := w.WatchClient.Watch(ctx, opts...)
+	return streamWithoutHeader{stream}, err
+}
+
+func (s streamWithoutHeader) Header() (metadata.MD, error) {
+	<-s.Context().Done()
+	return nil, s.Context().Err()
+}
+
+func TestAWatchWaitsForNoHeaderOfAnotherRemote(t *testing.T) {
+	c, err := client.New(client.Config{Endpoints: []string{fakekv.Start(t).Addr}})
+	require.NoError(t, err)
+	defer func() { _ = c.Close() }()
+	w := client.NewWatchFromWatchClient(withoutHeaders{pb.NewWatchClient(c.ActiveConnection())}, c)
+	defer func() { _ = w.Close() }()
+	require.True(t, (<-w.Watch(testtime.Context(t), "a", client.WithCreatedNotify())).Created)
 }
