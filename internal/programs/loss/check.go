@@ -54,7 +54,8 @@ func (o Origin) Check(groups []Group, now follow.Present, past History) (Origin,
 		lost = append(lost, Lost{m.Name, Missing, m.folder})
 	}
 
-	if lost = unconfirmed(lost, groups, since); len(lost) == 0 {
+	// A later backup may have a confirmation that was given after the fork.
+	if lost = unconfirmed(lost, groups, max(since, beginOf(now))); len(lost) == 0 {
 		return OriginOf(groups, now.Position), nil, nil
 	}
 	slices.SortStableFunc(lost, func(a, b Lost) int { return strings.Compare(a.Name, b.Name) })
@@ -68,10 +69,7 @@ func (o Origin) lastRestored(now follow.Present, noticed follow.Position) int64 
 	if fork, ok := now.ForkOf(o.At.History); ok {
 		return fork
 	}
-	var begin int64 // of the present history
-	if len(now.Forks) > 0 {
-		begin = now.Forks[0].Revision
-	}
+	begin := beginOf(now)
 	// A backup with a revision after the origin has lost nothing of it.
 	cautious := min(o.At.Revision, noticed.Revision)
 	switch {
@@ -83,6 +81,14 @@ func (o Origin) lastRestored(now follow.Present, noticed follow.Position) int64 
 		return min(cautious, begin)
 	}
 	return cautious
+}
+
+// beginOf returns the revision with which the present history has begun.
+func beginOf(now follow.Present) int64 {
+	if len(now.Forks) == 0 {
+		return 0
+	}
+	return now.Forks[0].Revision
 }
 
 // difference is that between an origin and later groups.

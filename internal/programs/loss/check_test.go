@@ -154,6 +154,7 @@ func TestDeletedOrLost(t *testing.T) {
 		{"a=1 confirm backup b=1 read restore", "missing b", same},
 		{"a=1 backup b=1 read restore read confirm read backup c=1 read restore", "missing c", same},
 		{"a=1 backup b=1 read restore read confirm restore", "missing b", same},
+		{"a=1 backup b=1 read restore read confirm backup restore", "missing b", ""},
 
 		{"a=1 b=1 read empty a=1 bump compact", "missing b", same},
 		{"a=1 b=1 read empty read b=2 a=2", "", same},
