@@ -47,9 +47,6 @@ func bootSystemd(s *scene) *systemd {
 		t.Skip("only root can give systemd a cgroup and namespaces")
 	}
 	group := newCgroup(t)
-	folder, err := os.Open(group)
-	require.NoError(t, err)
-	defer func() { _ = folder.Close() }()
 	controllers, err := os.ReadFile(filepath.Join(group, "cgroup.controllers"))
 	require.NoError(t, err)
 
@@ -58,13 +55,13 @@ func bootSystemd(s *scene) *systemd {
 	for _, name := range []string{"default.target", "basic.target", "shutdown.target"} {
 		require.NoError(t, os.WriteFile(filepath.Join(d.units, name), []byte("[Unit]\n"), 0o600))
 	}
-	cmd := exec.Command("unshare", "--cgroup", "--mount", "--pid", "--kill-child", "--mount-proc",
-		"sh", "-c", bootScript)
+	// unshare stays outside of the cgroup. systemd could not move it, and so could limit no unit.
+	cmd := exec.Command("unshare", "--mount", "--pid", "--kill-child", "--mount-proc", "sh", "-c",
+		`echo 0 >"$0/cgroup.procs" && exec unshare --cgroup sh -c "$1"`, group, bootScript)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir, "XDG_RUNTIME_DIR=/run/user/0",
 		"SYSTEMD_UNIT_PATH=" + d.units, "SYSTEMD_GENERATOR_PATH=" + t.TempDir(),
 		"SYSTEMD_ENVIRONMENT_GENERATOR_PATH=" + t.TempDir(), "ETCDCTL_ENDPOINTS=" + s.member.Client}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, UseCgroupFD: true,
-		CgroupFD: int(folder.Fd())}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	d.process = startJob(t, cmd)
 	testtime.UntilNoError(t, "systemd", func() error {
 		require.False(t, d.process.ended(), d.process.out)
