@@ -131,14 +131,16 @@ func (u *unit) start(plan string, settings ...string) {
 }
 
 func (u *unit) startLine(line string, settings ...string) {
+	addr := process.FreeAddr(u.t)
 	if u.wrapper != "alone" {
 		line = process.Binary + " " + strings.NewReplacer("NAME", u.name, "CAIRN", process.Binary,
-			"ADDR", process.FreeAddr(u.t), "config", u.name+"-config").
+			"ADDR", addr, "config", u.name+"-config").
 			Replace(unitWrappers[u.wrapper]) + " -- " + line
 	}
 	lines := slices.Concat([]string{"[Service]", "ExecStart=" + line, "KillMode=mixed",
 		"WorkingDirectory=" + u.dir, "Environment=XDG_STATE_HOME=" + u.dir, "LimitCORE=0",
-		"StandardOutput=append:" + filepath.Join(u.dir, "log"), "TimeoutSec=1h"}, settings)
+		"StandardOutput=append:" + filepath.Join(u.dir, "log"), "TimeoutSec=1h",
+		"Environment=ADDR=" + addr}, settings)
 	require.NoError(u.t, os.WriteFile(filepath.Join(u.systemd.units, u.name+".service"),
 		[]byte(strings.Join(lines, "\n")+"\n"), 0o644))
 	u.control("start", "--no-block")

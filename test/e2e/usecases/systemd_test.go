@@ -34,6 +34,7 @@ const watchdog = 8 * time.Second
 var (
 	notifies   = []string{"Type=notify"}
 	watched    = []string{"Type=notify", fmt.Sprint("WatchdogSec=", watchdog.Seconds())}
+	limited    = []string{"MemoryMax=100M", "MemorySwapMax=0", "OOMPolicy=stop"}
 	servers    = []string{"alone", "once", "watch", "service", "lock", "nested"}
 	supervised = []string{"watch", "service", "lock", "worker", "nested"}
 	everyUnit  = append([]string{"worker"}, servers...)
@@ -96,6 +97,13 @@ var unitWays = []struct {
 	{"the program uses all memory", everyUnit, eatMemory("eat")},
 	{"its child uses all memory", everyUnit,
 		eatMemory(`shell python3 -c 'b"x" * (1 << 30)'` + "\nawait end")},
+
+	{"a setting that hangs halts its rollout", []string{"service"},
+		halt("await never", "watchdog", watched...)},
+	{"a setting that uses all memory halts its rollout", []string{"service"}, func(u *unit) {
+		u.needsMemoryLimit()
+		halt("eat", "oom-kill", slices.Concat(notifies, limited)...)(u)
+	}},
 
 	{"SIGPIPE is ignored", everyUnit, func(u *unit) {
 		u.addTask()
@@ -162,13 +170,31 @@ func stop(killMode string) func(*unit) {
 
 func eatMemory(plan string) func(*unit) {
 	return func(u *unit) {
-		if !u.systemd.hasMemory {
-			u.t.Skip("the controller for memory is not in version 2 of this machine's cgroups")
-		}
+		u.needsMemoryLimit()
 		u.addTask()
-		u.start(plan, "MemoryMax=100M", "MemorySwapMax=0", "OOMPolicy=stop")
+		u.start(plan, limited...)
 		u.endsWith("oom-kill")
 		u.hasCrashed("for its memory")
+	}
+}
+
+func (u *unit) needsMemoryLimit() {
+	if !u.systemd.hasMemory {
+		u.t.Skip("the controller for memory is not in version 2 of this machine's cgroups")
+	}
+}
+
+// halt checks that the next process of the unit knows of the failure.
+func halt(badStep, result string, settings ...string) func(*unit) {
+	return func(u *unit) {
+		u.start("notify READY=1\ngreen: "+badStep+"\nlisten\nping end", settings...)
+		u.logs("blue waits for end")
+		u.output("services", u.name, "--wait")
+		u.output("put", u.name+"-config/color", "green")
+		u.endsWith(result)
+		require.Contains(u.t, u.fails(1, "services", u.name, "--wait"), "halted")
+		u.control("start", "--no-block")
+		u.logsTimes("blue waits for end", 2)
 	}
 }
 

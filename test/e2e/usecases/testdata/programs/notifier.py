@@ -29,8 +29,14 @@ def wait(file: str, *, pings: bool) -> None:
 
 
 stops: list[int] = []
-for step in Path("plan").read_text().splitlines():
+for line in Path("plan").read_text().splitlines():
+    color, _, step = line.rpartition(": ")  # such a step is only for that setting
     match step.split():
+        case _ if color and color != os.environ["COLOR"]:
+            pass
+        case ["listen"]:
+            host, _, port = os.environ["ADDR"].rpartition(":")
+            listener = socket.create_server((host, int(port)), backlog=4096)
         case ["notify", message]:
             notify(message)
         case ["await", file]:
