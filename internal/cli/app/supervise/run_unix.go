@@ -102,10 +102,9 @@ func (c *Command) giveOrders(
 		select {
 		case <-stop:
 			c.Signals.ofUnit().programStops()
-			o.Stop, stop, hurries = causeOf(c.Signals.stopSignal(), c.Kind == Task), nil, repeated
-			if !o.Stop.MayFinish {
-				struck = nil // it gets one signal
-			}
+			// A task that has failed would run again, also if it finished.
+			o.Stop = causeOf(c.Signals.stopSignal(), c.Kind == Task && !c.Signals.hasVerdict())
+			stop, struck, hurries = nil, nil, repeated
 		case <-struck: // a program that hangs serves nobody, so it need not wait for Stop
 			c.Signals.ofUnit().programStops()
 			o.Stop = causeOf(c.Signals.stopSignal(), false)

@@ -23,6 +23,16 @@ func (s *Signals) watchdogStrikes() <-chan struct{} {
 	return s.struck
 }
 
+// hasVerdict reports whether systemd stops cairn for a failure.
+func (s *Signals) hasVerdict() bool {
+	if s == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.verdict != noVerdict
+}
+
 // judge adds what systemd knows of the end of a program.
 func (s *Signals) judge(r Result, began time.Time) Result {
 	if s == nil {
