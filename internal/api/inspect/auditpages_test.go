@@ -14,7 +14,8 @@ func TestPagingThroughTheAuditLogsSkipsNoLine(t *testing.T) {
 	var small, large, all []string // the newest first
 	for n := 300; n > 0; n-- {
 		line := fmt.Sprintf(`{"ts":"2027-01-05T10:00:00.%06dZ"}`, n)
-		if all = append(all, line); n%3 == 0 {
+		all = append(all, line)
+		if n%3 == 0 {
 			large = append(large, line)
 		} else {
 			small = append(small, line)

@@ -40,8 +40,9 @@ var (
 	everyUnit  = append([]string{"worker"}, servers...)
 )
 
-// outlastWatchdog takes real time: it only gives a wrong signal the time to arrive.
-func outlastWatchdog() { time.Sleep(watchdog + 2*time.Second) }
+func outlastWatchdog() {
+	time.Sleep(watchdog + 2*time.Second) // real time: it gives a wrong signal the time to arrive
+}
 
 // unitWays are those of systemd.service(5), systemd.kill(5), systemd.exec(5) and sd_notify(3).
 var unitWays = []struct {

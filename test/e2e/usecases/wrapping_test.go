@@ -78,7 +78,8 @@ func TestCommandsWrapEachOtherWithAPassword(t *testing.T) {
 	const run, watch, work = "run --env config", "run --env config --watch", "queue work NAME"
 	const lock, job = "lock NAME", "lock NAME --once-per " + century
 	for i, nest := range [][]string{{work, run}, {work, watch}, {run, work}, {watch, work},
-		{lock, run}, {job, run}, {run, lock}, {run, job}, {watch, job}, {work, lock + "-inner", run},
+		{lock, run}, {job, run}, {run, lock}, {run, job}, {watch, job},
+		{work, lock + "-inner", run},
 	} {
 		name := fmt.Sprint("nest", i)
 		line := strings.ReplaceAll(strings.Join(nest, " -- "+process.Binary+" "), "NAME", name)
