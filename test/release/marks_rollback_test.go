@@ -34,6 +34,10 @@ func TestAMemberWithMarksRollsBack(t *testing.T) {
 		return len(strings.Fields(run(process.Binary, "get", "", "--prefix", "--keys-only")))
 	}
 
+	m.Program = old // the upgrade is not finished
+	m.Start()
+	m.Stop()
+	m.Program = process.Binary
 	m.Start()
 	load("a/") // revisions 2 to 4
 	m.Stop()
