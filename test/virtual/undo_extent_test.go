@@ -80,6 +80,7 @@ func newExtentWorld(t *testing.T, chance *rand.Rand) *extentWorld {
 	if chance.IntN(2) == 0 {
 		features.ClientDistance = 350 * time.Millisecond
 	}
+	features.Archive = !features.LocalHistory
 	c := virtual.New(t, features)
 	o := &undoOperator{t: t, cluster: c, client: c.Etcd(c.URLs()...), environ: []string{},
 		flags: " --dial-timeout 1m --command-timeout 1m --endpoints " + strings.Join(c.URLs(), ",")}
@@ -256,10 +257,16 @@ func (w *extentWorld) changeAndUndo(change extentChange) {
 	w.checkTimelines(began, change.command, revisions)
 
 	spoiled, undoBegan := w.read()
-	var out string
+	out, flags := "", w.flags
+	if w.cluster.Archive { // then only the archive has the change
+		_, err := w.client.Compact(w.t.Context(), undoBegan, clientv3.WithCompactPhysical())
+		require.NoError(w.t, err)
+		flags += " --archive-key-file none --archive " + w.cluster.ArchiveURL
+		w.t.Log("the undo reads the archive")
+	}
 	w.besidePrograms(func() {
 		one := revisions[w.chance.IntN(len(revisions))]
-		out = w.run(fmt.Sprint("cairn undo t/ --yes --list --revisions ", one, w.flags))
+		out = w.run(fmt.Sprint("cairn undo t/ --yes --list --revisions ", one, flags))
 	})
 	w.requireKeys(want, out)
 	for key := range maps.Keys(w.origins) {

@@ -11,7 +11,9 @@ import (
 
 // addMarks names the marked changes of which a page has a part. The caller may read that part, and
 // learns only the revisions of the rest. Only root learns the names of other users.
-func (s *Server) addMarks(ctx context.Context, known marks.List, page *inspectpb.ChangesPage) error {
+func (s *Server) addMarks(
+	ctx context.Context, known marks.List, page *inspectpb.ChangesPage,
+) error {
 	senders := map[int64]marks.Sender{} // by the first revision
 	for _, c := range page.Changes {
 		if r, found := known.At(c.Revision); found {

@@ -46,7 +46,9 @@ test("an overwrite has a diff, and the filter limits what is written", async () 
   for (let i = 0; i < 12; i++) await store("leases/kube-system/manager", "Lease", { i });
   const { mod_revision } = await get("/registry/configmaps/pay/settings");
   const page = await open(`undo?p=/registry/&id=${mod_revision}-${Number(mod_revision) + 1}`);
-  await page.locator(".runs a", { hasText: /2 objects changed.*ConfigMap pay\/settings.*Secret pay\/db/ }).waitFor();
+  for (const hasText of [/ConfigMap changed.*pay\/settings/, /Secret changed.*pay\/db/]) {
+    await page.locator(".runs [aria-current]", { hasText }).waitFor();
+  }
   await page.locator(".diff .added", { hasText: 'pool: "10"' }).waitFor();
   assert.doesNotMatch(await page.locator("main").textContent(), /Lease|hidden/);
   await picture(page, "undo-objects");

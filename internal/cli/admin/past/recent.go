@@ -7,8 +7,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/archive"
 )
 
-// recentChanges has the newest changes that a command has read from the cluster, up to maxTailBytes.
-// Its methods accept nil, which keeps nothing.
+// recentChanges has the newest changes that a command has read from the cluster, up to
+// maxTailBytes. Its methods accept nil, which keeps nothing.
 type recentChanges struct {
 	changes []Change
 	bytes   int
