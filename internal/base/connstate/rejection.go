@@ -31,12 +31,19 @@ func Rejection(ctx context.Context, endpoints []string, cfg *tls.Config) error {
 		if err == nil {
 			return nil
 		}
-		if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
+		alert, ok := errors.AsType[*net.OpError](err)
+		if ok && alert.Op == "remote error" && concernsCertificate(alert.Err) {
 			rejection = fmt.Errorf("%w (%v): give a valid one with --cert and --key", ErrRejected,
 				alert.Err)
 		}
 	}
 	return rejection
+}
+
+// concernsCertificate leaves out the alerts of a proxy or a member that is broken. Package tls
+// exports only their texts. TLS 1.2 has no alert for a missing certificate but the general one.
+func concernsCertificate(alert error) bool {
+	return strings.Contains(alert.Error(), "certificate") || alert.Error() == "tls: handshake failure"
 }
 
 // shakeHands returns nil for an endpoint that does not object.
