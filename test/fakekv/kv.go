@@ -262,6 +262,22 @@ func holds(c *pb.Compare, kv *mvccpb.KeyValue) bool {
 	return have < want
 }
 
+func holdsForAll(c *pb.Compare, kvs map[string]*mvccpb.KeyValue) bool {
+	if len(c.RangeEnd) == 0 {
+		return holds(c, kvs[string(c.Key)])
+	}
+	found := false
+	for _, kv := range kvs {
+		if inRange(kv.Key, c.Key, c.RangeEnd) {
+			if !holds(c, kv) {
+				return false
+			}
+			found = true
+		}
+	}
+	return found || holds(c, nil)
+}
+
 func (s *Server) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -272,7 +288,7 @@ func (s *Server) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, erro
 		kvs = nil
 	}
 	for _, c := range r.Compare {
-		resp.Succeeded = resp.Succeeded && holds(c, kvs[string(c.Key)])
+		resp.Succeeded = resp.Succeeded && holdsForAll(c, kvs)
 	}
 	ops := r.Success
 	if !resp.Succeeded {

@@ -92,8 +92,8 @@ func (d *driver) withRejection(ctx context.Context, err error) error {
 
 func (d *driver) withoutCopy(err error) error {
 	if d.Follows && retry.IsTransient(err) && d.copy.file.Path != "" {
-		return fmt.Errorf("%w, and %s has no local copy for these endpoints, this user and these "+
-			"prefixes", err, filepath.Dir(d.copy.file.Path))
+		return fmt.Errorf("%s has no local copy for these endpoints, this user and these prefixes, "+
+			"and the cluster does not answer: %w", filepath.Dir(d.copy.file.Path), err)
 	}
 	return err
 }

@@ -150,7 +150,8 @@ func (r *records) write(w rollout.Write) {
 		<-r.writing
 		d.postIn(session, func() {
 			denied := errors.Is(err, rpctypes.ErrPermissionDenied)
-			if denied {
+			// A quota or a full database also lasts until a person helps.
+			if err != nil && !retry.IsTransient(err) && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 				err = r.tellOfRefusal(err)
 			}
 			d.step(rollout.Written{Revision: revision, Err: err, Denied: denied})

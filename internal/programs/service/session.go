@@ -82,10 +82,8 @@ func (d *driver) recall(session context.Context, a rollout.Recall) {
 		settings, err := d.Source.Recall(ctx, d.client, a.Revision, a.Newest)
 		cancel()
 		if err == nil {
-			d.postIn(session, func() {
-				d.step(rollout.Recalled{Revision: a.Revision,
-					Settings: settings})
-			})
+			answer := rollout.Recalled{Revision: a.Revision, Settings: settings}
+			d.postIn(session, func() { d.step(answer) })
 			return
 		}
 		if failures == 0 && session.Err() == nil {
