@@ -160,7 +160,8 @@ func (f *fleet) awaitRollout(ctx context.Context) error {
 	goal := overview.Goal{Newest: map[string]*roster.Stamp{"fleet/": newest.Settings.Stamp},
 		Instances: f.size}
 	view := overview.New()
-	records := source.RecordFollower(f.admin, follow.Prefix(roster.Prefix("web")))
+	records := f.admin.Follower(follow.Config{
+		Ranges: []follow.Range{follow.Prefix(roster.Prefix("web")), follow.Prefix("web/")}})
 	for update, err := range records.Updates(ctx) {
 		if err != nil {
 			return err

@@ -107,7 +107,7 @@ func stateOf(e *roster.Entry) (_ State, cause string) {
 		if e.Drained {
 			return Drained, ""
 		}
-		return Healthy, ""
+		return Healthy, e.Cause
 	case roster.Unhealthy, roster.Down:
 		return Unhealthy, e.Cause
 	case roster.Restarting:
@@ -186,7 +186,8 @@ func withoutReplaced(instances []Instance) []Instance {
 	var crashed, arrivals []*Instance
 	for i := range instances {
 		switch in := &instances[i]; {
-		case in.record == nil, in.State == Starting, in.State == Unknown:
+		case in.record == nil, in.State == Starting, in.State == Unknown,
+			in.State == Healthy && !in.record.Ready:
 			// It has shown nothing yet.
 		case in.Lost && in.State == Ended:
 			crashed, arrivals = append(crashed, in), append(arrivals, in)

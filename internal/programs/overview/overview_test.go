@@ -100,12 +100,15 @@ func TestWhichInstanceIsLost(t *testing.T) {
 
 func TestASuccessorEndsOneLoss(t *testing.T) {
 	crashed := roster.Record{Phase: roster.Ended, Reason: roster.Crashed}
-	healthy := roster.Record{Phase: roster.Serving}
+	healthy := roster.Record{Phase: roster.Serving, Ready: true}
 	keys := []Key{recordKey("old:1", healthy, 1), aliveKey("old:1"),
 		recordKey("a:1", crashed, 5), recordKey("b:1", crashed, 6)}
 	keys[2].Created, keys[3].Created = 2, 3 // both have run beside each other
 	require.Equal(t, 2, reportOf(keys...).Services[0].Lost)
-	keys = append(keys, recordKey("new:1", healthy, 7), aliveKey("new:1"))
+	keys = append(keys, recordKey("new:1", roster.Record{Phase: roster.Serving}, 7),
+		aliveKey("new:1"))
+	require.Equal(t, 2, reportOf(keys...).Services[0].Lost, "one check proves little")
+	keys = append(keys, recordKey("new:1", healthy, 7))
 	require.Equal(t, 1, reportOf(keys...).Services[0].Lost)
 
 	s := reportOf(recordKey("a:1", crashed, 5), listedKey("a:1", 9)).Services[0]

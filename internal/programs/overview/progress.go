@@ -1,8 +1,10 @@
 package overview
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -15,12 +17,11 @@ const (
 	// shortPatience lets an instance that has lost its lease, or has just started, write its
 	// record.
 	shortPatience = 15 * time.Second
+	// silencePatience outlasts the lease of an instance that has died.
+	silencePatience = 90 * time.Second
 	// longPatience is for a problem that a start or a rollout may be about to end.
 	longPatience = 10 * time.Minute
 )
-
-// ErrNoInstance says that a service has no instance that runs.
-var ErrNoInstance = errors.New("no instance runs")
 
 // Goal is what somebody waits for.
 type Goal struct {
@@ -42,6 +43,7 @@ type Progress struct {
 	// Err says why the goal is not reached without help, if that lasts for Patience.
 	Err      error
 	Patience time.Duration
+	obstacle obstacle
 }
 
 // Prefixes returns those of the settings of the instances that run, and of the halt.
@@ -89,12 +91,17 @@ func (g Goal) isNewest(s *roster.Stamp) bool {
 type census struct {
 	Progress
 	followers int
-	unheard   bool // a change has not reached the state yet
-	outdated  int  // they run other settings than the newest ones
+	outdated  int // they run other settings than the newest ones
 	starting  int
-	failing   int       // they are lost, and have said why
-	blocked   error     // by an instance that will never have the newest settings
-	stranger  *Instance // callers find it, and it has no record
+	sick      int // they run, and have not recovered from a failure
+	failing   int // they are lost, and have said why
+	// corrected says that a change will end the halt, as soon as an instance sees it.
+	corrected bool
+
+	blocked  error     // by an instance that will never have the newest settings
+	stranger *Instance // callers find it, and it has no record
+	unheard  *Instance // it has not seen the newest settings
+	unlisted *Instance // it serves, and callers do not find it
 }
 
 func (s *Service) count(g Goal) (c census) {
@@ -110,25 +117,24 @@ func (s *Service) count(g Goal) (c census) {
 		case in.State == Unknown:
 			c.blocked = fmt.Errorf("%s is not known: %s", in.Address, in.Cause)
 		default:
-			c.addRunning(in, g)
+			c.addRunning(in, g, s.Rollout)
 		}
 	}
-	if r := s.Rollout; r != nil {
-		// Between a restore and the first word of an instance, the keys are those of the backup.
-		c.unheard = c.unheard || (c.followers > 0 && r.state.IsFromBackup(g.At))
-		for _, newest := range g.Newest {
-			c.unheard = c.unheard || (s.Halt != nil && newest.Change > r.Target)
-		}
+	for _, newest := range g.Newest {
+		c.corrected = c.corrected || (s.Rollout != nil && newest.Change > s.Rollout.Target)
 	}
 	return c
 }
 
-func (c *census) addRunning(in *Instance, g Goal) {
+func (c *census) addRunning(in *Instance, g Goal, r *Rollout) {
 	e := in.record
 	c.Running++
 	if e.Follows() {
 		c.followers++
-		c.unheard = c.unheard || !g.isNewest(e.Wants)
+		// Between a restore and the first word of an instance, the keys are those of the backup.
+		if !g.isNewest(e.Wants) || (r != nil && r.state.IsFromBackup(g.At)) {
+			c.unheard = in
+		}
 	}
 	// After a restore, other values may have the same revisions, and so the same ID.
 	current := g.isNewest(settingsOf(e)) &&
@@ -136,13 +142,18 @@ func (c *census) addRunning(in *Instance, g Goal) {
 	if !current {
 		c.outdated++
 	}
-	if in.State == Starting || in.State == Restarting {
+	if !e.Ready && in.State != Unhealthy {
 		c.starting++
+	}
+	if e.Reason != "" {
+		c.sick++
 	}
 	switch {
 	case !current && !e.Follows():
 		c.blocked = fmt.Errorf("%s has older settings, and runs without --watch, or with an earlier "+
 			"release: restart it", in.Address)
+	case in.State == Healthy && !in.Listed && in.Mark == "":
+		c.unlisted, c.Awaited = in, cmp.Or(c.Awaited, in)
 	case current && e.Ready && in.Step == "":
 		c.Serving++
 	case in.State == Unhealthy, in.Lost && current:
@@ -153,37 +164,76 @@ func (c *census) addRunning(in *Instance, g Goal) {
 
 // Progress judges a service for "services --wait".
 func (s *Service) Progress(g Goal) Progress {
-	c := s.count(g)
-	r := s.Rollout
-	final := c.followers == 0 || (r != nil && r.Stable == r.Target && r.state.Turn == nil)
-	settled := final && s.Halt == nil && !c.unheard && c.outdated == 0 && c.Awaited == nil
+	c, r := s.count(g), cmp.Or(s.Rollout, &Rollout{})
+	final := c.followers == 0 || (r.Stable > 0 && r.Stable == r.Target && r.state.Turn == nil)
+	settled := final && c.unheard == nil && c.outdated == 0 && c.Awaited == nil
 	// The patience of an instance that has failed lasts while something is being tried.
 	patience := shortPatience
-	if (c.starting > 0 && c.starting >= c.failing) ||
-		(!final && (c.Serving > 0 || c.Awaited != nil || (r != nil && r.state.Turn != nil))) {
+	if (c.starting > 0 && c.starting >= c.failing) || (g.Instances > 0 && c.failing == 0) ||
+		(!final && (c.Serving > 0 || c.Awaited != nil || r.state.Turn != nil)) {
 		patience = longPatience
+	}
+	fail := func(patience time.Duration, format string, args ...any) {
+		c.Err, c.Patience = errors.New(words.Shown(fmt.Sprintf(format, args...))), patience
+		c.obstacle = obstacle{format, r.Stable, r.Target}
 	}
 
 	switch {
-	case s.Halt != nil && !c.unheard:
-		c.Err = fmt.Errorf("the rollout has halted, because %w", &s.Halt.Halt)
+	case s.Halt != nil && (c.corrected || c.unheard != nil):
+		fail(silencePatience, "the rollout has halted, because %v", s.Halt)
+	case s.Halt != nil:
+		fail(0, "the rollout has halted, because %v", s.Halt)
 	case c.blocked != nil:
-		c.Err = errors.New(words.Shown(c.blocked.Error()))
+		fail(0, "%v", c.blocked)
 	case c.stranger != nil:
-		c.Patience, c.Err = shortPatience, fmt.Errorf("nobody knows the settings of %s, because it "+
-			"has no record. It needs `run --service`, and the permission readwrite for %q",
-			words.Shown(c.stranger.Address), roster.Prefix(s.Name))
+		fail(shortPatience, "nobody knows the settings of %s, because it has no record. It needs "+
+			"`run --service`, and the permission readwrite for %q", c.stranger.Address,
+			roster.Prefix(s.Name))
 	case settled && g.Instances > 0 && c.Serving >= g.Instances:
 		c.Reached = true
-	case s.Lost > 0 && (g.Instances == 0 || (c.failing > 0 && c.Serving < g.Instances)):
-		c.Patience, c.Err = patience, errors.New(s.Problems()[0].Text)
-	case g.Instances > 0: // more may be about to start
+	case s.Lost > 0 && (g.Instances == 0 || c.Serving < g.Instances):
+		fail(patience, "%s %s", s.Problems()[0].Text, s.Problems()[0].Advice)
+	case c.unheard != nil:
+		fail(silencePatience, "%s has not seen the newest settings: look at its log on %s",
+			c.unheard.Address, Word(c.unheard.Machine))
+	case c.unlisted != nil:
+		fail(silencePatience, "%s is healthy, but not listed: look at its log on %s",
+			c.unlisted.Address, Word(c.unlisted.Machine))
+	case c.Running > 0 && c.sick == c.Running: // all are drained
+		fail(patience, "no instance is healthy")
+	case c.Serving < g.Instances && c.Awaited == nil:
+		fail(longPatience, "only %d of %d instances serve", c.Serving, g.Instances)
 	case c.Running == 0:
-		c.Patience, c.Err = shortPatience, ErrNoInstance
-	case settled && c.Serving == 0: // all are drained, and unhealthy
-		c.Patience, c.Err = patience, errors.New("no instance is healthy")
+		fail(shortPatience, "no instance runs as %q: give the name of --service. `%s` lists the "+
+			"names", s.Name, words.Cairn("services"))
 	default:
 		c.Reached = settled
 	}
 	return c.Progress
+}
+
+// Wait keeps the time for which a Goal has had the same obstacle.
+type Wait struct {
+	obstacle obstacle
+	since    time.Time
+}
+
+// obstacle is a kind of error, at one step of a rollout. Each new one gets the whole patience.
+type obstacle struct {
+	kind           string
+	stable, target int64
+}
+
+// Left takes each Progress, and returns the time until that is the result, if nothing changes.
+func (w *Wait) Left(p Progress, now time.Time) time.Duration {
+	if p.obstacle != w.obstacle {
+		w.obstacle, w.since = p.obstacle, now
+	}
+	switch {
+	case p.Reached:
+		return 0
+	case p.Err == nil:
+		return math.MaxInt64
+	}
+	return max(0, p.Patience-now.Sub(w.since))
 }

@@ -69,6 +69,7 @@ func (in *Instance) Step(now time.Time, e Event) []Action {
 	e.happen(in)
 	for in.phase != roster.Ended {
 		in.setCourse()
+		in.noteRecovery()
 		in.judgeTurn()
 		in.steer()
 		next := nextPhase(in.phase, in.facts())

@@ -56,8 +56,10 @@ func (l *lone) step(e Event) {
 			}
 			l.step(l.n.write(a))
 			l.readRoster()
+		case Announce:
+			l.n.register()
 		case Withdraw:
-			l.step(Withdrawn{})
+			l.step(l.n.withdraw())
 		case Exit:
 			l.n.exit(a)
 		}
@@ -183,8 +185,7 @@ func TestEachStartThatFailsLeavesItsCause(t *testing.T) {
 	for cause, start := range map[string]func(*world){
 		"no such program": func(w *world) { connected(w, Config{Newest: missing}) },
 		"exit status 1": func(w *world) {
-			connected(w,
-				Config{}).step(ProgramEnded{Failure: "exit status 1"})
+			connected(w, Config{}).step(ProgramEnded{Failure: "exit status 1"})
 		},
 		"exit status 0": func(w *world) { connected(w, Config{}).step(ProgramEnded{}) },
 	} {
@@ -194,7 +195,7 @@ func TestEachStartThatFailsLeavesItsCause(t *testing.T) {
 
 		l := connected(w, Config{})
 		require.Equal(t, 1, w.service().Lost, "a crash loop is starting for most of the time")
-		l.checkFor(time.Second, nil)
+		l.checkFor(4*time.Second, nil)
 		require.Empty(t, w.service().Problems())
 
 		// The same mistake beside the instance leaves its record alone.

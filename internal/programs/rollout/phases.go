@@ -83,8 +83,8 @@ func (in *Instance) enter(to roster.Phase) {
 	switch {
 	case to == roster.Starting:
 		in.start()
-	case to == roster.Serving:
-		in.reason, in.cause = "", ""
+	case to == roster.Serving && in.reason == "":
+		in.cause = "" // of a slow start
 	case to == roster.Unhealthy:
 		in.tell(&in.listing.told, "the program is not healthy: "+p.lastCheck)
 		in.fail(roster.ChecksFailed, "the program is not healthy: "+p.lastCheck)

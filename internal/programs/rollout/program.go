@@ -125,6 +125,13 @@ func (in *Instance) fail(reason roster.Reason, cause string) {
 	in.endTurn()
 }
 
+// noteRecovery waits for four checks: a program may crash again and again after the first one.
+func (in *Instance) noteRecovery() {
+	if in.phase == roster.Serving && in.program.ready {
+		in.reason, in.cause = "", ""
+	}
+}
+
 // judgeTurn ends the turn when the instance has nothing more to show.
 func (in *Instance) judgeTurn() {
 	c, p := &in.course, &in.program

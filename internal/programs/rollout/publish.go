@@ -47,7 +47,7 @@ func (e RosterRead) happen(in *Instance) {
 	s.roster, s.address, s.readDenied = e.Roster, e.Address, nil
 }
 
-// inherit keeps the instance lost until it serves. A program that crashes again and again is
+// inherit keeps the instance lost until it is ready. A program that crashes again and again is
 // starting for most of the time.
 func (in *Instance) inherit(last *roster.Entry) {
 	if last == nil || last.Unreadable != nil || last.WasStopped() {

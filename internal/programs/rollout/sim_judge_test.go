@@ -265,16 +265,11 @@ func (w *world) reachesAll() time.Duration {
 
 // waits returns what "--wait" ends with.
 func (w *world) waits(instances int) (err error) {
-	var since time.Time
+	var wait overview.Wait
 	ended := w.runUntil(15*time.Minute, func() bool {
 		p := w.progress(instances)
-		if err = p.Err; err == nil {
-			since = w.now
-		}
-		if since.IsZero() {
-			since = w.now
-		}
-		return p.Reached || (err != nil && w.now.Sub(since) >= p.Patience)
+		err = p.Err
+		return wait.Left(p, w.now) == 0
 	})
 	if !ended {
 		w.fail("--wait does not end: %+v", w.progress(instances))

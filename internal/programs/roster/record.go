@@ -62,7 +62,7 @@ type Record struct {
 
 	Phase Phase     `json:"phase"`
 	Since time.Time `json:"since"` // the last change of Phase, by its own clock
-	// Reason is that of its last failure until it serves again, or that of its end.
+	// Reason is that of its last failure until it is ready again, or that of its end.
 	Reason  Reason `json:"reason,omitzero"`
 	Cause   string `json:"cause,omitzero"`
 	Drained bool   `json:"drained,omitzero"`

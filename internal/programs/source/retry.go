@@ -9,7 +9,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
-// Retry ends the halt of a rollout, and returns it. It changes nothing if there is none.
+// Retry ends the halt of a rollout, and returns it. It changes nothing if there is none, or if its
+// reason is roster.Unreadable.
 func Retry(ctx context.Context, c *client.Client, service string) (*roster.Halt, error) {
 	for {
 		r, err := readRoster(ctx, c, service)
@@ -18,7 +19,7 @@ func Retry(ctx context.Context, c *client.Client, service string) (*roster.Halt,
 		}
 		next, halt := r.AfterRetry(rand.Text()[:10])
 		if halt == nil || halt.Reason == roster.Unreadable {
-			return nil, errorOf(halt)
+			return halt, nil
 		}
 		key := roster.StateKey(service)
 		response, err := c.Txn(ctx).
@@ -28,13 +29,6 @@ func Retry(ctx context.Context, c *client.Client, service string) (*roster.Halt,
 			return halt, err
 		}
 	}
-}
-
-func errorOf(halt *roster.Halt) error {
-	if halt == nil {
-		return nil
-	}
-	return halt
 }
 
 func readRoster(ctx context.Context, c *client.Client, service string) (*roster.Roster, error) {

@@ -147,7 +147,9 @@ func TestWaitAndRetryTakeTheNameOfTheServiceInEachLayout(t *testing.T) {
 	for _, layout := range []string{"kratos", "kitex", "go-micro", "traefik", "coredns",
 		"go-zero"} {
 		name := layout + ".example"
+		f.put(name+"/port", "80") // settings may have the name, too
 		wait := f.bystander("services", name, "--wait", "--instances", "1")
+		wait.says("Waiting for more instances")
 		f.bystander("run", "--service", name, "--layout", layout, "--addr", process.FreeAddr(t),
 			"--health", "tcp://"+f.member.Client, "--env", "config", "--watch",
 			"--shutdown-delay=0s", "--", "sleep", "3600")

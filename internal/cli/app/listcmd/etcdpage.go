@@ -2,6 +2,7 @@ package listcmd
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -17,7 +18,9 @@ func readServices(
 ) (*inspectpb.GroupsPage, error) {
 	ctx = client.WithRequireLeader(ctx)
 	now, err := c.Get(ctx, prefix, client.WithPrefix(), client.WithCountOnly())
-	if err != nil {
+	if isDenied(err) {
+		return nil, fmt.Errorf("%w: with etcd, give a prefix that the user may read, such as web/", err)
+	} else if err != nil {
 		return nil, explainAccess(err, "read", prefix)
 	}
 	page := &inspectpb.GroupsPage{Revision: now.Header.GetRevision()}

@@ -60,7 +60,10 @@ func findService(
 	var denial error
 	anyAllowed := false
 	for _, service := range keylayout.ServicesNamed(name) {
-		has, err := hasRecords(ctx, c, service)
+		has, err := hasKey(ctx, c, roster.Prefix(service), func(k overview.Key) bool {
+			of, _, _, _ := roster.ParseKey(k.Name)
+			return of == service
+		})
 		switch {
 		case isDenied(err):
 			denial = err
@@ -82,21 +85,19 @@ func findService(
 	case len(found) == 1:
 		return found[0], nil
 	}
-	// Its instances may lack the permission for their records.
-	listed, err := c.Get(ctx, name+"/", client.WithPrefix(), client.WithCountOnly())
-	if err != nil || listed.Count == 0 {
+	// Its instances may lack the permission for their records. Settings may have the name, too.
+	if listed, _ := hasKey(ctx, c, name+"/", overview.IsOfService); !listed {
 		return "", nil // the next search shows an outage
 	}
 	return name, nil
 }
 
-func hasRecords(ctx context.Context, c *client.Client, service string) (bool, error) {
-	for kv, err := range c.Prefix(ctx, roster.Prefix(service), client.WithKeysOnly()) {
-		if err != nil {
-			return false, err
-		}
-		if of, _, _, _ := roster.ParseKey(string(kv.Key)); of == service {
-			return true, nil
+func hasKey(
+	ctx context.Context, c *client.Client, prefix string, test func(overview.Key) bool,
+) (bool, error) {
+	for kv, err := range c.Prefix(ctx, prefix) {
+		if err != nil || test(overview.KeyOf(kv)) {
+			return err == nil, err
 		}
 	}
 	return false, nil
@@ -118,6 +119,9 @@ func retryRollout(ctx context.Context, a *frame.Session, c *client.Client, name 
 		return explainAccess(err, "read and write", roster.Prefix(service))
 	case ended == nil:
 		_, err = fmt.Fprintf(a.Stdout, "The rollout of %s has not halted.\n", words.Shown(service))
+	case ended.Reason == roster.Unreadable:
+		err = fmt.Errorf("no retry ends this halt: %w\n%s", ended,
+			haltAdvice(&overview.Service{Name: service, Halt: &overview.Halt{Halt: *ended}}))
 	default:
 		_, err = fmt.Fprintf(a.Stdout, "The rollout of %s goes on.\n", words.Shown(service))
 	}

@@ -37,8 +37,8 @@ type waiter struct {
 	name string // as the user has given it
 	goal overview.Goal
 
-	problemSince time.Time
-	told         string
+	patience overview.Wait
+	told     string
 }
 
 // sight is a service at one revision, or why it is not known.
@@ -73,33 +73,24 @@ func (w *waiter) wait(ctx context.Context) error {
 		}
 
 		p, err := w.judge(ctx, last)
-		pause = quietTimeout
+		left := w.patience.Left(p, time.Now())
 		switch {
 		case retry.IsTransient(err):
 			w.tell(fmt.Sprintf("The cluster does not answer: %v", err))
-			pause, w.problemSince = time.Second, time.Time{}
+			pause = time.Second
 		case err != nil:
 			return err
 		case p.Reached:
 			return w.succeed(&last.service, p)
-		case w.patienceLeft(p) <= 0:
-			return w.failure(&last.service, p)
+		case left == 0 && last.service.Halt != nil:
+			return fmt.Errorf("%w\n%s", p.Err, haltAdvice(&last.service))
+		case left == 0:
+			return p.Err
 		default:
-			pause = min(pause, w.patienceLeft(p))
+			pause = min(quietTimeout, left)
 			w.tell(w.describe(p))
 		}
 	}
-}
-
-func (w *waiter) patienceLeft(p overview.Progress) time.Duration {
-	if p.Err == nil {
-		w.problemSince = time.Time{}
-		return quietTimeout
-	}
-	if w.problemSince.IsZero() {
-		w.problemSince = time.Now()
-	}
-	return p.Patience - time.Since(w.problemSince)
 }
 
 // follow gives the service after each change of its keys.
@@ -146,7 +137,7 @@ func (w *waiter) judge(ctx context.Context, s *sight) (overview.Progress, error)
 	prefixes := s.service.Prefixes()
 	unread := func(prefix string) bool { return w.goal.Newest[prefix] == nil }
 	if !slices.ContainsFunc(prefixes, unread) && !s.service.HasNewsFor(w.goal) {
-		if p := s.service.Progress(w.goal); !p.Reached && p.Err == nil {
+		if p := s.service.Progress(w.goal); w.patience.Left(p, time.Now()) > 0 {
 			return p, nil
 		}
 	}
@@ -176,10 +167,10 @@ func (w *waiter) describe(p overview.Progress) string {
 			in.Cause))
 	case in != nil:
 		return words.Shown(fmt.Sprintf("%s Waiting for %s on %s.", so, in.Address, in.Machine))
-	case p.Err != nil:
-		return w.told
 	case p.Running < w.goal.Instances:
 		return so + " Waiting for more instances."
+	case p.Err != nil:
+		return w.told
 	}
 	return so + " Waiting until they are stable."
 }
@@ -198,20 +189,6 @@ func (w *waiter) succeed(s *overview.Service, p overview.Progress) error {
 	_, err := fmt.Fprintf(w.a.Stdout, "%s has the newest settings on %s.\n", words.Shown(s.Name),
 		words.Counted(int64(p.Serving), "healthy instance"))
 	return err
-}
-
-func (w *waiter) failure(s *overview.Service, p overview.Progress) error {
-	_, halted := errors.AsType[*roster.Halt](p.Err)
-	switch {
-	case halted:
-		return fmt.Errorf("%w\n%s", p.Err, haltAdvice(s))
-	case errors.Is(p.Err, overview.ErrNoInstance):
-		return fmt.Errorf("%w as %q: give the name of --service. `%s services` lists the names", p.Err,
-			s.Name, w.a.ProgramName())
-	case s.Lost > 0 && p.Patience > 0:
-		return fmt.Errorf("%w\n%s", p.Err, s.Problems()[0].Advice)
-	}
-	return p.Err
 }
 
 func haltAdvice(s *overview.Service) string {
