@@ -222,7 +222,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	serving, stop := context.WithCancel(context.Background())
 	s.background.Go(func() { repeatSignOuts(serving, s.tokens, s.host) })
 	s.closers.push(stop)
-	s.keepSignOutsSaved()
+	s.closers.push(keepSignOutsSaved(s.tokens)) // before the data directory is released
 	s.rpc.SetReady()
 	s.quit = make(chan struct{})
 	s.closers.push(func() { close(s.quit) })

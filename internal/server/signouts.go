@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/host"
@@ -13,17 +14,14 @@ import (
 var errLearnerWaits = errors.New("a learner writes no sign-outs")
 
 // keepSignOutsSaved keeps a JWT ended after a restart of all members.
-func (s *Server) keepSignOutsSaved() {
+func keepSignOutsSaved(tokens token.Provider) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	s.background.Go(func() {
-		defer close(ended)
-		token.SignOutsOf(s.tokens).KeepSaved(ctx)
-	})
-	s.closers.push(func() { // before the data directory is released
+	var saver sync.WaitGroup
+	saver.Go(func() { token.SignOutsOf(tokens).KeepSaved(ctx) })
+	return func() {
 		cancel()
-		<-ended
-	})
+		saver.Wait()
+	}
 }
 
 // repeatSignOuts keeps a token ended at a member that has restarted, or has got a snapshot.

@@ -220,8 +220,9 @@ type Wait struct {
 
 // obstacle is a kind of error, at one step of a rollout. Each new one gets the whole patience.
 type obstacle struct {
-	kind           string
-	stable, target int64
+	kind   string
+	stable int64
+	target int64
 }
 
 // Left takes each Progress, and returns the time until that is the result, if nothing changes.

@@ -8,10 +8,13 @@ import (
 // decodeFirstVersion reads how an instance of 0.11.0 is. It takes no part in a rollout.
 func decodeFirstVersion(value []byte) (Record, error) {
 	var old struct {
-		Machine, Process, State, Cause string
-		Since                          time.Time
-		Crashes                        int
-		Runs                           *Stamp
+		Machine string
+		Process string
+		State   string
+		Cause   string
+		Since   time.Time
+		Crashes int
+		Runs    *Stamp
 	}
 	err := json.Unmarshal(value, &old)
 	r := Record{Version: 1, Machine: old.Machine, Process: old.Process, Phase: Phase(old.State),

@@ -89,7 +89,7 @@ func (c *cluster) keysAt(r follow.Range, revision int64) (kvs []*mvccpb.KeyValue
 }
 
 func (c *cluster) read(q follow.Query) ([]*mvccpb.KeyValue, follow.Position, error) {
-	time.Sleep(c.lag())
+	time.Sleep(c.lag()) // real time: only tests in virtual time set a lag
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reads++

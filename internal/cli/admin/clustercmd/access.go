@@ -69,7 +69,10 @@ func (a access) gives(p *authpb.Permission) bool {
 }
 
 // keyRange has the keys of one permission. Without an end, it is one key.
-type keyRange struct{ key, end string }
+type keyRange struct {
+	key string
+	end string
+}
 
 func rangeOf(p *authpb.Permission) keyRange { return keyRange{string(p.Key), string(p.RangeEnd)} }
 
