@@ -79,7 +79,8 @@ func (s followSource) Watch(
 		// Progress lets a quiet watch resume after a compaction of other keys' history.
 		for resp := range s.c.Watch(ctx, key, end, WithRev(after.Revision+1), WithProgressNotify(),
 			func(op *Op) {
-				op.seen, op.reconnectNotify = history{after.Cluster, after.Revision, after.History}, true
+				op.seen, op.reconnectNotify = history{after.Cluster, after.Revision, after.History},
+					true
 			}) {
 			next := follow.Response{Events: resp.Events, Revision: resp.Header.GetRevision(),
 				Err: resp.Err(), Restored: resp.restored}

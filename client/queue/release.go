@@ -27,7 +27,8 @@ const (
 // error, it may still have it: call Release again, or leave the loop.
 func (t *Task) Release(ctx context.Context) error {
 	// The version of the task counts its failures.
-	writes := []client.Op{client.OpPut(t.key, "", client.WithIgnoreValue(), client.WithIgnoreLease()),
+	writes := []client.Op{client.OpPut(t.key, "", client.WithIgnoreValue(),
+		client.WithIgnoreLease()),
 		client.OpPut(t.w.q.failureKey(t.ID), t.failure().Encode())}
 	err := t.release(ctx, writes)
 	if retry.IsQuotaExceeded(err) { // without the record, it needs no room

@@ -61,7 +61,8 @@ func (q Queue) adopt(
 	for _, stray := range strays {
 		key := string(stray.Key)
 		guards = append(guards, client.Compare(client.ModRevision(key), "=", stray.ModRevision))
-		moves = append(moves, client.OpDelete(key), client.OpPut(placeOf(stray), string(stray.Value)))
+		moves = append(moves, client.OpDelete(key),
+			client.OpPut(placeOf(stray), string(stray.Value)))
 	}
 	resp, err := q.Client.Txn(ctx).If(guards...).Then(moves...).Commit()
 	return err == nil && resp.Succeeded, err

@@ -114,7 +114,8 @@ func (w *worker) take(ctx context.Context) (*Task, error) {
 func (w *worker) declare(ctx context.Context, f found) error {
 	if f.unmarked && (!w.searched || len(f.free) > 0) {
 		// Without room for the mark, the worker must still do the tasks that make room.
-		if _, err := w.q.Client.Do(ctx, w.q.declaration()); err != nil && !retry.IsQuotaExceeded(err) {
+		if _, err := w.q.Client.Do(ctx, w.q.declaration()); err != nil &&
+			!retry.IsQuotaExceeded(err) {
 			return err
 		}
 	}

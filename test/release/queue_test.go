@@ -220,7 +220,8 @@ func TestAReleaseWithoutMarksSharesAQueueAndAJob(t *testing.T) {
 		w := process.Background(t, program, "queue", "work", "shop/mails", "--endpoints",
 			member.Client, "--", "sh", "-c", `echo "got $(cat)"`)
 		testtime.Until(t, want, func() bool {
-			return strings.Contains(w.Printed(), want) && run(today, "get", "shop/mails/", "--prefix") == ""
+			return strings.Contains(w.Printed(), want) &&
+				run(today, "get", "shop/mails/", "--prefix") == ""
 		})
 		w.Kill()
 	}

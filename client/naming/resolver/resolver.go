@@ -5,8 +5,8 @@
 // the last instance has left, calls fail with the code Unavailable, unless they have
 // grpc.WaitForReady. In both cases, a warning in the log of the client names the service.
 //
-// If a restored or an emptied cluster has lost instances, they get calls for 30 s more, so that they
-// can register again. They also stay while the service has no other instance.
+// If a restored or an emptied cluster has lost instances, they get calls for 30 s more, so that
+// they can register again. They also stay while the service has no other instance.
 package resolver
 
 import (

@@ -35,7 +35,8 @@ func Preview(ctx context.Context, kv client.KV, name string) (Contents, error) {
 func Remove(ctx context.Context, kv client.KV, name string) (Contents, error) {
 	return walk(ctx, kv, name, func(run []*client.KeyValue, readAt int64) (bool, error) {
 		from, to := string(run[0].Key), string(run[len(run)-1].Key)+"\x00"
-		guards := []client.Cmp{client.Compare(client.ModRevision(from), "<", readAt+1).WithRange(to)}
+		guards := []client.Cmp{client.Compare(client.ModRevision(from), "<",
+			readAt+1).WithRange(to)}
 		// etcd 3.7 lists keys without their leases, and a lock can have the name of a task.
 		if !slices.ContainsFunc(run, func(kv *client.KeyValue) bool { return kv.Lease != 0 }) {
 			guards = append(guards, client.Compare(client.LeaseValue(from), "=", 0).WithRange(to))

@@ -16,8 +16,8 @@ const searchYears = 50
 type crontab struct {
 	text   string
 	fields *cron.SpecSchedule
-	// byRealTime is cron's rule for a line whose minute or hour begins with a star: it runs again in
-	// an hour that repeats, and does not make up for one that is left out. Other lines run once.
+	// byRealTime is cron's rule for a line whose minute or hour begins with a star: it runs again
+	// in an hour that repeats, and does not make up for one that is left out. Other lines run once.
 	byRealTime bool
 }
 

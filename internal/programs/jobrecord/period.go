@@ -132,7 +132,8 @@ func (s Schedule) Judge(last *Record, now time.Time) Verdict {
 // The call must neither start the command nor fail. It looks just like that of a scheduler which
 // calls every few minutes, and whose job would run twice.
 func (s Schedule) MayHaveLostRun(last *Record, now time.Time) bool {
-	return s.line == nil && (movedByClockChange(last, now, s.every) || anHourShort(last, now, s.every))
+	return s.line == nil && (movedByClockChange(last, now, s.every) ||
+		anHourShort(last, now, s.every))
 }
 
 // movedByClockChange reports whether a whole period has passed since the last run, by the clock of

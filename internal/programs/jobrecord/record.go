@@ -58,8 +58,8 @@ type Record struct {
 	// nights and weekends of the schedule.
 	Pauses []Span `json:"pauses,omitempty"`
 
-	// These come with the minor version 2. The runner stores what follows from its schedule, so that
-	// a reader needs neither the zone nor the rules of cron.
+	// These come with the minor version 2. The runner stores what follows from its schedule, so
+	// that a reader needs neither the zone nor the rules of cron.
 
 	// Schedule has the fields of a crontab line. Then there is no PeriodSeconds.
 	Schedule string `json:"schedule,omitzero"`

@@ -182,8 +182,10 @@ func TestALongRunOfACrontabLineMakesNoRunOverdue(t *testing.T) {
 
 func TestWhatIsNoSchedule(t *testing.T) {
 	for text, want := range map[string]string{"1d": "24h for a day", "0": "below 1s", "": "quotes",
-		"0 3 * *": "no crontab line", "0 3 * * * root": "no crontab line", "@reboot": "no crontab line",
-		"0 0 30 2 *": "no day has that date", "@every 1h": "no times", "0 24 * * *": "no crontab line",
+		"0 3 * *": "no crontab line", "0 3 * * * root": "no crontab line",
+		"@reboot":    "no crontab line",
+		"0 0 30 2 *": "no day has that date", "@every 1h": "no times",
+		"0 24 * * *":             "no crontab line",
 		"CRON_TZ=Mars 0 3 * * *": "Mars"} {
 		_, err := ParseSchedule(text, time.UTC)
 		require.ErrorContains(t, err, want, text)

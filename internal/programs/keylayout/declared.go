@@ -20,7 +20,8 @@ func (q Queues) Note(key string, lease int64) {
 	}
 }
 
-// RoleOf returns the role of a key. Outside of the queues, one with the form of a task is a setting.
+// RoleOf returns the role of a key. Outside of the queues, one with the form of a task is a
+// setting.
 func (q Queues) RoleOf(key, value string, lease int64) Role {
 	role := RoleOf(key, value, lease)
 	if role != RoleTask {

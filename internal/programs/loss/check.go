@@ -55,7 +55,8 @@ func (o Origin) Check(groups []Group, now follow.Present, past History) (Origin,
 	}
 
 	// A later backup may have a confirmation that was given after the fork.
-	if lost = unconfirmed(lost, groups, max(since, beginOf(now))); len(lost) == 0 {
+	lost = unconfirmed(lost, groups, max(since, beginOf(now)))
+	if len(lost) == 0 {
 		return OriginOf(groups, now.Position), nil, nil
 	}
 	slices.SortStableFunc(lost, func(a, b Lost) int { return strings.Compare(a.Name, b.Name) })
@@ -226,7 +227,8 @@ func (o Origin) withoutProven(
 		// The user may be allowed to read each folder, and nothing between them.
 		n := 1
 		for n < len(missing) && missing[n].folder == missing[0].folder &&
-			missing[n].Name > missing[n-1].Name && strings.HasPrefix(missing[0].Name, missing[0].folder) {
+			missing[n].Name > missing[n-1].Name &&
+			strings.HasPrefix(missing[0].Name, missing[0].folder) {
 			n++
 		}
 		gone, revision := missing[:n], o.At.Revision

@@ -43,7 +43,8 @@ func (c *cluster) write(name, value string, lease int64) {
 	if old := next[name]; old != nil {
 		kv.CreateRevision = old.CreateRevision
 	}
-	if next[name] = kv; value == "deleted" {
+	next[name] = kv
+	if value == "deleted" {
 		delete(next, name)
 	}
 	c.states = append(c.states, next)

@@ -86,7 +86,8 @@ func KeysOf(groups []Group) (keys []Key) {
 // Forget takes out the keys whose deletion a follower has seen. That is a proof also with etcd, and
 // also while other keys are lost.
 func (o Origin) Forget(deleted func(name string) bool) Origin {
-	o.Keys = slices.DeleteFunc(slices.Clone(o.Keys), func(key Key) bool { return deleted(key.Name) })
+	o.Keys = slices.DeleteFunc(slices.Clone(o.Keys),
+		func(key Key) bool { return deleted(key.Name) })
 	return o
 }
 

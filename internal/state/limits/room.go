@@ -12,11 +12,12 @@ const (
 	WorkerBytes = 4 << 20
 )
 
-// IsWorkerRecord reports whether a key is below NAME.taken/, and ends with the ID of a task. It does
-// not ask package keylayout, which changes freely.
+// IsWorkerRecord reports whether a key is below NAME.taken/, and ends with the ID of a task. It
+// does not ask package keylayout, which changes freely.
 func IsWorkerRecord(key string) bool {
 	id := key[strings.LastIndexByte(key, '/')+1:]
 	rest := strings.TrimLeft(id, "0123456789")
-	isID := (len(id) == 19 && rest == "") || (len(id)-len(rest) == 10 && (rest == "N" || rest == "%N"))
+	isID := (len(id) == 19 && rest == "") ||
+		(len(id)-len(rest) == 10 && (rest == "N" || rest == "%N"))
 	return isID && strings.Contains(key, ".taken/")
 }

@@ -35,7 +35,8 @@ func TestTheHeaderOfVersion1(t *testing.T) {
 	const header = "1 00000000000000c3 00000000000000b2:50 :20"
 	history, forks := follow.ParseHistoryHeader([]string{header})
 	require.Equal(t, "00000000000000c3", history)
-	require.Equal(t, []follow.Fork{{History: "00000000000000b2", Revision: 50}, {Revision: 20}}, forks)
+	require.Equal(t, []follow.Fork{{History: "00000000000000b2", Revision: 50}, {Revision: 20}},
+		forks)
 	require.Equal(t, header, follow.HistoryHeader(history, forks))
 
 	for _, values := range [][]string{nil, {""}, {"1"}, {"2 c3"}, {"1 c3 b2"}, {"1 c3 b2:x"}} {
@@ -49,7 +50,8 @@ func FuzzParseHistoryHeader(f *testing.F) {
 	f.Add("1 c3 b2:50 :20")
 	f.Fuzz(func(t *testing.T, header string) {
 		history, forks := follow.ParseHistoryHeader([]string{header})
-		again, sameForks := follow.ParseHistoryHeader([]string{follow.HistoryHeader(history, forks)})
+		again, sameForks := follow.ParseHistoryHeader([]string{follow.HistoryHeader(history,
+			forks)})
 		require.Equal(t, history, again)
 		require.Equal(t, forks, sameForks)
 	})

@@ -45,8 +45,8 @@ func (s lossScene) replace(command func(flags ...string) string) {
 	command(append(identity(s.m), "--initial-cluster", s.m.Name+"="+s.m.PeerURL())...)
 }
 
-// A lossCause runs when the keys are as the cluster will have them again. Its result takes the later
-// writes away.
+// A lossCause runs when the keys are as the cluster will have them again. Its result takes the
+// later writes away.
 type lossCause func(s lossScene) (lose func())
 
 func byBackup(command ...string) lossCause {
@@ -133,7 +133,8 @@ func followTable(t *testing.T, endpoint string) func() map[string]string {
 	done.Go(func() {
 		for change, err := range (client.Table[string]{Client: c, Prefix: "app/"}).Follow(ctx) {
 			mu.Lock()
-			if all[change.Key] = change.Value; change.Value == "" {
+			all[change.Key] = change.Value
+			if change.Value == "" {
 				delete(all, change.Key)
 			}
 			mu.Unlock()
@@ -167,7 +168,8 @@ func TestEachKindOfRestoreIsALossForReaders(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			loseKeys(lossScene{t, process.StartSingle(t, "--bcrypt-cost=4")}, cause, name == "emptied")
+			loseKeys(lossScene{t, process.StartSingle(t, "--bcrypt-cost=4")}, cause,
+				name == "emptied")
 		})
 	}
 }
@@ -187,7 +189,8 @@ func loseKeys(s lossScene, cause lossCause, refilled bool) {
 	}
 	once := t.TempDir()
 	dirs, watchers, tables := []string{once}, []*process.Server{}, []func() map[string]string{}
-	for _, endpoint := range []string{s.m.URL(), startProxy(t, "grpc-proxy", []*process.Member{s.m})} {
+	for _, endpoint := range []string{s.m.URL(),
+		startProxy(t, "grpc-proxy", []*process.Member{s.m})} {
 		dir := t.TempDir()
 		w := process.Background(t, process.Binary, append(render(dir, endpoint), "--watch")...)
 		dirs, watchers = append(dirs, dir), append(watchers, w)

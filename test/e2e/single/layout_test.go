@@ -42,7 +42,8 @@ func TestANewerFormatIsRefused(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	p.Kill()
-	require.NoError(t, os.WriteFile(filepath.Join(p.Dir, "member", "format"), []byte("99\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(p.Dir, "member", "format"), []byte("99\n"),
+		0o600))
 	root := filepath.Dir(p.Dir)
 	before, other := hashTree(t, root), filepath.Join(root, "other")
 	p.PeerTLS = true

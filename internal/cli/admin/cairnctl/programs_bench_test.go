@@ -44,7 +44,8 @@ func programKeys(jobs, others int, lease client.LeaseID) (puts []client.Op) {
 		id := keylayout.TaskID(now.Add(time.Duration(n)))
 		puts = append(puts, client.OpPut(fmt.Sprintf("queues/%d/%s", n/10_000, id), "task"))
 		if n%10_000 == 0 {
-			puts = append(puts, client.OpPut(keylayout.MarkKey(fmt.Sprint("queues/", n/10_000)), ""))
+			puts = append(puts, client.OpPut(keylayout.MarkKey(fmt.Sprint("queues/", n/10_000)),
+				""))
 		}
 	}
 	for n := range others {

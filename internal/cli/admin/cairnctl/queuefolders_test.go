@@ -41,7 +41,8 @@ func TestANameOf19DigitsIsASettingOutsideOfAQueue(t *testing.T) {
 	require.Equal(t, []string{tenant}, rendered(m, "bot/guilds/"))
 	require.Equal(t, []string{"sender"}, rendered(m, "bot/mails/"))
 	doctor, out, _ := clitest.Program(t, AddCommands, "", "--endpoints", m.Endpoints()[0],
-		"--command-timeout", testtime.Patience.String(), "--dial-timeout", testtime.Patience.String())
+		"--command-timeout", testtime.Patience.String(), "--dial-timeout",
+		testtime.Patience.String())
 	doctor.Short = []string{"doctor"}
 	doctor.Run() // its code depends on the disk of a busy machine
 	findings := out.String()

@@ -48,7 +48,8 @@ func deleteRetired(ctx context.Context, kv client.KV, names []string, now time.T
 		if err != nil || !r.IsRetired(now) {
 			continue
 		}
-		guards := []client.Cmp{client.Compare(client.ModRevision(string(k.Key)), "=", k.ModRevision)}
+		guards := []client.Cmp{client.Compare(client.ModRevision(string(k.Key)), "=",
+			k.ModRevision)}
 		if r.Result == "" { // it may still run
 			guards = append(guards, client.Compare(client.Version(r.Holder), "=", 0))
 		}

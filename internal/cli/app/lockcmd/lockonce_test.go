@@ -45,7 +45,8 @@ func TestTheZoneIsThatOfCron(t *testing.T) {
 func TestTheLastCallAlwaysStays(t *testing.T) {
 	var kvs []*client.KeyValue
 	for lease := range int64(3) {
-		kvs = append(kvs, &client.KeyValue{Key: fmt.Appendf(nil, "job/%x", lease+1), Lease: lease + 1,
+		kvs = append(kvs, &client.KeyValue{Key: fmt.Appendf(nil, "job/%x", lease+1),
+			Lease:          lease + 1,
 			CreateRevision: 10 + lease})
 	}
 	kvs = append(kvs, &client.KeyValue{Key: []byte("job/inner/9"), Lease: 9, CreateRevision: 20})

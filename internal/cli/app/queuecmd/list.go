@@ -25,11 +25,15 @@ Without NAME, it lists the queues that the user may read.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return a.WithCluster(cmd, frame.TextOrJSON,
-					func(ctx context.Context, c *client.Client) error { return listQueues(ctx, a, c) })
+					func(ctx context.Context, c *client.Client) error {
+						return listQueues(ctx, a,
+							c)
+					})
 			}
-			return withOneQueue(a, frame.TextOrJSON, func(ctx context.Context, q queue.Queue) error {
-				return list(ctx, a, q)
-			})(cmd, args)
+			return withOneQueue(a, frame.TextOrJSON,
+				func(ctx context.Context, q queue.Queue) error {
+					return list(ctx, a, q)
+				})(cmd, args)
 		},
 	}
 }

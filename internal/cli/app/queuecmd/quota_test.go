@@ -64,7 +64,8 @@ func TestBeyondTheirRoomWorkersWaitAndSaySo(t *testing.T) {
 	ctx = queue.WithQuotaReport(ctx, func(refusal error) {
 		reports++
 		require.ErrorContains(t, refusal, "cairn: quota of")
-		require.NoError(t, m.LimitSet(ctx, client.Limit{LimitTarget: prefixOf("mails"), MaxKeys: 100}))
+		require.NoError(t, m.LimitSet(ctx,
+			client.Limit{LimitTarget: prefixOf("mails"), MaxKeys: 100}))
 	})
 	for task, err := range (queue.Queue{Client: m.Client, Name: "mails"}).Tasks(ctx) {
 		require.NoError(t, err)

@@ -147,7 +147,8 @@ func (w *folderWrite) write(ctx context.Context, files []file) (failed []string)
 		if _, tried := folders[dir]; !tried {
 			folders[dir] = w.makeFolder(dir)
 		}
-		if errs[i] = folders[dir]; errs[i] != nil {
+		errs[i] = folders[dir]
+		if errs[i] != nil {
 			continue
 		}
 		staging.Go(func() error {

@@ -120,7 +120,8 @@ func (in *inputs) groups() (groups []loss.Group) {
 			continue
 		}
 		root, below := q.ranges()
-		g := loss.Group{Range: below, All: below.Of(a.kvs), Used: below.Of(a.kvs), Service: !q.withRoot}
+		g := loss.Group{Range: below, All: below.Of(a.kvs), Used: below.Of(a.kvs),
+			Service: !q.withRoot}
 		if !q.withRoot {
 			g.Used = slices.DeleteFunc(slices.Clone(g.All), func(kv *client.KeyValue) bool {
 				return !confd.IsInstance(kv, q.key)

@@ -38,7 +38,8 @@ func (l timeline) last(key string) *event {
 func (l timeline) files() files {
 	all := files{}
 	for _, e := range l {
-		if all[e.key] = e.value; e.value == "" {
+		all[e.key] = e.value
+		if e.value == "" {
 			delete(all, e.key)
 		}
 	}

@@ -37,7 +37,8 @@ func loadOrigin(d disk, top, dir, tag string) (*origin, error) {
 		name1: filepath.Join(dir, OwnFiles+"-keys-"+tag)}
 	name, parse := o.name1, parseOrigin1
 	text, err := readFile(d, name)
-	if o.isVersion1 = err == nil; isGone(err) {
+	o.isVersion1 = err == nil
+	if isGone(err) {
 		name, parse = o.name, parseOrigin
 		text, err = readFile(d, name)
 	}
@@ -47,7 +48,8 @@ func loadOrigin(d disk, top, dir, tag string) (*origin, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Origin, o.exists = parse(string(text)); !o.exists {
+	o.Origin, o.exists = parse(string(text))
+	if !o.exists {
 		return nil, fmt.Errorf("%s is damaged, or comes from a newer cairn. It lists the keys that "+
 			"render has used. Delete it, and run the command again", filepath.Join(top, name))
 	}
@@ -99,7 +101,8 @@ func (o *origin) advance(groups func() []loss.Group, at follow.Position) {
 	}
 }
 
-// check accepts the groups, or fails for a loss. harmless, if set, names lost keys that no file has.
+// check accepts the groups, or fails for a loss. harmless, if set, names lost keys that no file
+// has.
 func (o *origin) check(
 	groups []loss.Group, now follow.Present, past loss.History, harmless func(loss.Lost) bool,
 ) error {
@@ -108,7 +111,8 @@ func (o *origin) check(
 		return err
 	}
 	if len(lost) > 0 && harmless != nil {
-		if lost = slices.DeleteFunc(lost, harmless); len(lost) == 0 {
+		lost = slices.DeleteFunc(lost, harmless)
+		if len(lost) == 0 {
 			next = loss.OriginOf(groups, now.Position)
 		}
 	}

@@ -57,7 +57,8 @@ func TestTheFormatsOfAnOrigin(t *testing.T) {
 func TestEachVersionOfAnOriginKeepsItsFiles(t *testing.T) {
 	m := clitest.Start(t, commands)
 	m.Put(0, "app/new", "1")
-	for name, text := range (files{fileOfVersion1: originOfVersion1, fileOfVersion2: originOfVersion2}) {
+	for name, text := range (files{fileOfVersion1: originOfVersion1,
+		fileOfVersion2: originOfVersion2}) {
 		dir := t.TempDir()
 		save(t, dir, files{name: text, "a b\n": "1"})
 		for range 2 { // the first run stores the origin anew

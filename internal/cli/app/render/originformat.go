@@ -55,7 +55,8 @@ func parseOrigin(text string) (o loss.Origin, ok bool) {
 			o.Whole, ok = append(o.Whole, r), ok && (r.To == "" || r.From <= r.To)
 		case "key":
 			var k loss.Key
-			_, err = fmt.Sscanf(rest, keyLine, &k.Created, &k.Modified, &k.Sum, &k.Instance, &k.Name)
+			_, err = fmt.Sscanf(rest, keyLine, &k.Created, &k.Modified, &k.Sum, &k.Instance,
+				&k.Name)
 			o.Keys = append(o.Keys, k)
 		default:
 			ok = false
@@ -74,7 +75,8 @@ func parsePosition(line string) (p follow.Position, err error) {
 func parseOrigin1(text string) (o loss.Origin, ok bool) {
 	text, ok = strings.CutPrefix(text, originHeader1)
 	position, lines, _ := strings.Cut(text, "\n")
-	if _, err := fmt.Sscanf(position+"\n", positionLine1, &o.At.Cluster, &o.At.Revision); err != nil {
+	if _, err := fmt.Sscanf(position+"\n", positionLine1, &o.At.Cluster,
+		&o.At.Revision); err != nil {
 		return o, false
 	}
 	for line := range strings.Lines(lines) {
