@@ -15,12 +15,16 @@ type KeyValue = mvccpb.KeyValue
 const defaultEndpoint = "localhost:2379"
 
 // Connect makes a client and waits until a member answers that knows the leader. Without endpoints
-// it tries localhost:2379. Use New for TLS, a user and other settings.
+// it tries localhost:2379. Use ConnectFromEnv or New for TLS and a user.
 func Connect(ctx context.Context, endpoints ...string) (*Client, error) {
 	if len(endpoints) == 0 {
 		endpoints = []string{defaultEndpoint}
 	}
-	c, err := New(Config{Endpoints: endpoints})
+	return connect(ctx, Config{Endpoints: endpoints})
+}
+
+func connect(ctx context.Context, cfg Config) (*Client, error) {
+	c, err := New(cfg)
 	if err != nil {
 		return nil, err
 	}
