@@ -82,7 +82,7 @@ func TestCommandsOfGuides(t *testing.T) {
 	recipes = slices.DeleteFunc(recipes, func(page string) bool {
 		return page == fromGitPage || page == runOncePage
 	})
-	require.Len(t, recipes, 10)
+	require.Len(t, recipes, 11)
 	for _, page := range append(guides, recipes...) {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()

@@ -22,10 +22,16 @@ type Entry struct {
 // Entry prepares the entry of an instance in the layout of a framework. It checks that the user may
 // write it, and writes nothing.
 //
-// The layouts, names and addresses are those of "cairn run". An empty layout is that of Register.
-func (s Service) Entry(ctx context.Context, layout, address string) (*Entry, error) {
+// The layouts, names, addresses and metadata (KEY=VALUE) are those of "cairn run". An empty layout
+// is that of Register.
+func (s Service) Entry(
+	ctx context.Context, layout, address string, metadata ...string,
+) (*Entry, error) {
 	a, err := keylayout.Announce(cmp.Or(layout, keylayout.Endpoints), s.Name, address)
 	if err != nil {
+		return nil, err
+	}
+	if a, err = a.WithMetadata(metadata); err != nil {
 		return nil, err
 	}
 	if a.Addr, err = reachableAddr(ctx, s.Client, a.Addr); err != nil {

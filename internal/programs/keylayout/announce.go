@@ -26,7 +26,9 @@ type Announcement struct {
 	Service string // the keys without the part that names the instance
 	Scheme  string // empty if the layout stores none
 	Addr    string // HOST:PORT
-	lease   int64
+
+	metadata map[string]string
+	lease    int64
 }
 
 // Writable returns the names of the layouts that Announce takes. The first one is the default.
@@ -173,20 +175,35 @@ func EndpointValue(addr string, metadata any) (string, error) {
 	return string(value), err
 }
 
-func writeEndpoints(a Announcement) (string, any) { return a.Addr, endpoint{Addr: a.Addr} }
+func writeEndpoints(a Announcement) (string, any) {
+	return a.Addr, endpoint{Addr: a.Addr, Metadata: a.metadata}
+}
 
 func writeKratos(a Announcement) (string, any) {
-	return a.id(), object{"id": a.id(), "name": a.name(), "endpoints": []string{a.url()}}
+	value := object{"id": a.id(), "name": a.name(), "endpoints": []string{a.url()}}
+	if a.metadata != nil {
+		value["version"], value["metadata"] = a.metadata[metaVersion],
+			a.metadataWithout(metaVersion)
+	}
+	return a.id(), value
 }
 
 func writeKitex(a Announcement) (string, any) {
 	const defaultWeight = 10
-	return a.Addr, object{"network": "tcp", "address": a.Addr, "weight": defaultWeight}
+	value := object{"network": "tcp", "address": a.Addr,
+		"weight": cmp.Or(a.weight(), defaultWeight)}
+	if a.metadata != nil {
+		value["tags"] = a.metadataWithout(metaWeight)
+	}
+	return a.Addr, value
 }
 
 func writeGoMicro(a Announcement) (string, any) {
-	node := object{"id": a.id(), "address": a.Addr, "metadata": object{"protocol": a.Scheme}}
-	return a.id(), object{"name": a.name(), "version": "latest", "nodes": []object{node}}
+	metadata := a.metadataWithout(metaVersion)
+	metadata[metaProtocol] = a.Scheme
+	node := object{"id": a.id(), "address": a.Addr, "metadata": metadata}
+	version := cmp.Or(a.metadata[metaVersion], "latest")
+	return a.id(), object{"name": a.name(), "version": version, "nodes": []object{node}}
 }
 
 func writeTraefik(a Announcement) (string, any) {
@@ -196,7 +213,11 @@ func writeTraefik(a Announcement) (string, any) {
 func writeCoreDNS(a Announcement) (string, any) {
 	host, port, _ := net.SplitHostPort(a.Addr)
 	number, _ := strconv.Atoi(port) // Announce has checked it
-	return a.id(), object{"host": host, "port": number, "ttl": dnsSeconds}
+	value := object{"host": host, "port": number, "ttl": dnsSeconds}
+	if a.weight() > 0 {
+		value["weight"] = a.weight()
+	}
+	return a.id(), value
 }
 
 func writeGoZero(a Announcement) (string, any) { return strconv.FormatInt(a.lease, 10), a.Addr }

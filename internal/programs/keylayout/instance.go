@@ -157,13 +157,17 @@ func readCoreDNS(e entry) ([]string, map[string]string) {
 	host, port := decoded[string](e.fields.Host), decoded[uint16](e.fields.Port)
 	withOwnRoot := e.lease != 0 && strings.HasPrefix(e.key, "/") && port != 0 && e.fields.TTL != nil
 	address := net.JoinHostPort(host, strconv.Itoa(int(port)))
+	var metadata map[string]string
+	if e.fields.Weight != nil {
+		metadata = map[string]string{metaWeight: textOf(e.fields.Weight)}
+	}
 	switch {
 	case !isHostPort(address), !withOwnRoot && !strings.HasPrefix(e.key, dnsRoot):
 		return nil, nil
 	case port == 0:
-		return []string{host}, nil
+		return []string{host}, metadata
 	}
-	return []string{address}, nil
+	return []string{address}, metadata
 }
 
 func readGoZero(e entry) ([]string, map[string]string) {

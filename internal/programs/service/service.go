@@ -62,6 +62,7 @@ type Listing struct {
 	Name   string
 	Layout string
 	Addr   string
+	Meta   []string // KEY=VALUE
 	TTL    time.Duration
 	// ShutdownDelay is the time that callers get to notice that the instance has left.
 	ShutdownDelay time.Duration

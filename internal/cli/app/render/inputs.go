@@ -27,6 +27,7 @@ type inputs struct {
 type query struct {
 	key      string
 	withRoot bool
+	services bool // the key is a folder of services, or empty for all keys
 }
 
 type answer struct {
@@ -37,7 +38,7 @@ type answer struct {
 
 // Tree implements confd.Source.
 func (in *inputs) Tree(ctx context.Context, key string) ([]*client.KeyValue, bool, error) {
-	a := in.read(ctx, query{key, true})
+	a := in.read(ctx, query{key: key, withRoot: true})
 	if a.err != nil {
 		return nil, a.rootDenied, a.err
 	}
@@ -49,7 +50,16 @@ func (in *inputs) Tree(ctx context.Context, key string) ([]*client.KeyValue, boo
 
 // Below implements confd.Source.
 func (in *inputs) Below(ctx context.Context, key string) ([]*client.KeyValue, error) {
-	a := in.read(ctx, query{key, false})
+	a := in.read(ctx, query{key: key})
+	return a.kvs, a.err
+}
+
+// Services implements confd.Source.
+func (in *inputs) Services(ctx context.Context, folder string) ([]*client.KeyValue, error) {
+	a := in.read(ctx, query{key: folder, services: true})
+	if isDenied(a.err) && folder == "" {
+		return nil, fmt.Errorf("%w, which is all keys. Or give services a prefix", a.err)
+	}
 	return a.kvs, a.err
 }
 
@@ -66,6 +76,9 @@ func (in *inputs) read(ctx context.Context, q query) answer {
 }
 
 func (q query) ranges() (root, below follow.Range) {
+	if q.services && q.key == "" {
+		return root, follow.Prefix("")
+	}
 	return follow.Key(q.key), follow.Prefix(strings.TrimSuffix(q.key, "/") + "/")
 }
 
@@ -124,7 +137,7 @@ func (in *inputs) groups() (groups []loss.Group) {
 			Service: !q.withRoot}
 		if !q.withRoot {
 			g.Used = slices.DeleteFunc(slices.Clone(g.All), func(kv *client.KeyValue) bool {
-				return !confd.IsInstance(kv, q.key)
+				return !confd.IsInstance(kv, q.key, q.services)
 			})
 		}
 		groups = append(groups, g)

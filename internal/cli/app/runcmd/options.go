@@ -43,12 +43,13 @@ type options struct {
 	health        string
 	healthHost    string
 	layout        string
+	meta          []string
 	ttl           int
 	shutdownDelay time.Duration
 }
 
 // serviceFlags have no meaning without --service.
-var serviceFlags = []string{"service", "addr", "health", "health-host", "layout", "ttl",
+var serviceFlags = []string{"service", "addr", "health", "health-host", "layout", "meta", "ttl",
 	"shutdown-delay"}
 
 func (o *options) addFlags(flags *pflag.FlagSet) {
@@ -71,6 +72,8 @@ func (o *options) addFlags(flags *pflag.FlagSet) {
 		"if the program serves only certain names")
 	flags.StringVar(&o.layout, "layout", keylayout.Endpoints, "write the keys that this `reader` "+
 		"needs: "+strings.Join(keylayout.Writable(), ", "))
+	flags.StringArrayVar(&o.meta, "meta", nil, "tell callers a version, a zone or a weight of the "+
+		"instance, given as `KEY=VALUE`; repeatable")
 	flags.IntVar(&o.ttl, "ttl", defaultTTL, "the `seconds` for which the instance stays listed "+
 		"after this command was killed, or its machine has failed")
 	flags.DurationVar(&o.shutdownDelay, "shutdown-delay", defaultShutdownDelay, "how long the "+
@@ -116,6 +119,9 @@ func (o *options) checkService() error {
 	instance, err := keylayout.Announce(o.layout, o.service, o.addr)
 	if err != nil {
 		return err
+	}
+	if _, err := instance.WithMetadata(o.meta); err != nil {
+		return fmt.Errorf("--meta: %w", err)
 	}
 	instances := instance.Service + "/"
 	if strings.EqualFold(o.layout, keylayout.Kratos) {

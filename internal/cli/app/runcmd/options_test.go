@@ -38,6 +38,8 @@ func TestMistakesInTheArguments(t *testing.T) {
 		"--service w --addr :80 --layout kratos --env /microservices/w-env -- env": "would take",
 
 		"--service web --addr :80 --health-host a": "needs a check with HTTP or gRPC",
+		"--env a --meta zone=b -- env":             "give --service and --addr",
+		"--service web --addr :80 --meta zone":     "--meta: ",
 		"--service a --addr :80 --env a/b -- env":  "would take the settings",
 	} {
 		var o options

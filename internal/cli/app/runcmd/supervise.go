@@ -112,7 +112,7 @@ func (o *options) instance(a *frame.Session, cluster client.Config) service.Conf
 	if o.service != "" {
 		cfg.Listing = &service.Listing{Name: o.service, Layout: o.layout, Addr: o.addr,
 			TTL: time.Duration(o.ttl) * time.Second, ShutdownDelay: o.shutdownDelay,
-			Check: o.healthCheck}
+			Meta: o.meta, Check: o.healthCheck}
 		cfg.Say = func(address, text string) {
 			a.Note("%s run: %s at %s: %s", a.ProgramName(), o.service, address, text)
 		}

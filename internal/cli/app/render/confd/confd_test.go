@@ -37,6 +37,38 @@ func (s store) Below(_ context.Context, key string) (kvs []*client.KeyValue, _ e
 	return kvs, nil
 }
 
+func (s store) Services(ctx context.Context, folder string) (kvs []*client.KeyValue, _ error) {
+	if folder != "" {
+		return s.Below(ctx, folder)
+	}
+	for _, k := range slices.Sorted(maps.Keys(s)) {
+		kvs = append(kvs, &client.KeyValue{Key: []byte(k), Value: []byte(s[k]), Lease: 7})
+	}
+	return kvs, nil
+}
+
+func TestServicesListsEachService(t *testing.T) {
+	keys := store{
+		"web/b:1":                  `{"Addr":"b:1","Metadata":{"zone":"z"}}`,
+		"web/a:1":                  `{"Addr":"a:1"}`,
+		"/microservices/pay/n":     `{"id":"n","endpoints":["grpc://c:1"]}`,
+		"config/web/color":         "blue",
+		".cairn/instances/web/a:1": `{"Addr":"a:1"}`,
+		"a\nb/d:1":                 `{"Addr":"d:1"}`,
+	}
+	const each = `}}{{.Name}}{{.Instances}} {{end}}`
+	require.Equal(t, "/microservices/pay[c:1] web[a:1 b:1] \n"+
+		`the instance "a\nb/d:1" is left out: the name of its service is no plain word`,
+		run(t, keys, "", `{{range services`+each))
+	require.Equal(t, "/microservices/pay[c:1] ",
+		run(t, keys, "", `{{range services "/microservices/"`+each))
+	require.Contains(t, run(t, keys, "", `{{services "a" "b"}}`), "one prefix")
+
+	const lease = 0xabc
+	candidate := &client.KeyValue{Key: []byte("primary/abc"), Value: []byte("a:1"), Lease: lease}
+	require.False(t, IsInstance(candidate, "", true), "an election is no service")
+}
+
 func (s store) Tree(ctx context.Context, key string) ([]*client.KeyValue, bool, error) {
 	kvs, err := s.Below(ctx, key)
 	if value, ok := s[key]; ok {

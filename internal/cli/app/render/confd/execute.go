@@ -26,6 +26,8 @@ type Source interface {
 	Tree(ctx context.Context, key string) (kvs []*client.KeyValue, rootDenied bool, err error)
 	// Below returns the keys that begin with a key and a slash.
 	Below(ctx context.Context, key string) ([]*client.KeyValue, error)
+	// Services is Below for a folder with any number of services. "" stands for all keys.
+	Services(ctx context.Context, folder string) ([]*client.KeyValue, error)
 }
 
 // Execute returns the content of the file, and sorted warnings about what it has left out. It reads
@@ -44,9 +46,10 @@ func (r *Resource) Execute(
 	s := &services{source: source, usesMetadata: bytes.Contains(text, []byte(".Metadata")),
 		warnings: map[string]bool{}}
 	service := func(name string) ([]Instance, error) { return s.instancesOf(ctx, name) }
+	all := func(folder ...string) ([]Service, error) { return s.servicesIn(ctx, folder) }
 	t, err := template.New(filepath.Base(r.src)).Funcs(plainFunctions).Funcs(keys.functions()).
 		Funcs(lookupFunctions(ctx)).Funcs(r.keyring.functions(keys)).
-		Funcs(template.FuncMap{"service": service}).Parse(string(text))
+		Funcs(template.FuncMap{"service": service, "services": all}).Parse(string(text))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -32,17 +32,34 @@ func (i Instance) String() string { return i.Address }
 // RawMetadata has all fields. The template has to quote them for the language of its file.
 func (i Instance) RawMetadata() map[string]string { return i.raw }
 
-// IsInstance reports whether a key is in the result of the function service.
-func IsInstance(kv *client.KeyValue, service string) bool {
+// Service is an element of the result of the function services.
+type Service struct {
+	Name      string
+	Instances []Instance
+}
+
+// IsInstance reports whether a key can be in the result of the function service. With inFolder, it
+// does so for the function services, which has all services below the name.
+func IsInstance(kv *client.KeyValue, name string, inFolder bool) bool {
 	found, ok := keylayout.InstanceOf(string(kv.Key), string(kv.Value), kv.Lease)
 	malformed := func(address string) bool {
 		_, ok := parseAddress(address)
 		return !ok
 	}
-	return ok && found.Service == service && !slices.ContainsFunc(found.Addresses, malformed)
+	wanted := found.Service == name
+	if inFolder {
+		wanted = ok && !hasOtherRole(kv)
+	}
+	return ok && wanted && !slices.ContainsFunc(found.Addresses, malformed)
 }
 
-// services is the function service, for one run of a template.
+// hasOtherRole finds the keys that only look like instances, such as a candidate with its address.
+func hasOtherRole(kv *client.KeyValue) bool {
+	role := keylayout.RoleOf(string(kv.Key), string(kv.Value), kv.Lease)
+	return role != keylayout.RoleInstance && role != keylayout.RoleSetting
+}
+
+// services has the functions service and services, for one run of a template.
 type services struct {
 	source       Source
 	usesMetadata bool            // otherwise a field that is left out needs no warning
@@ -96,9 +113,49 @@ func (s *services) instancesOf(ctx context.Context, name string) (all []Instance
 			all = append(all, in)
 		}
 	}
+	return byAddress(all), nil
+}
+
+// servicesIn returns the services below a folder, or all, in the order of their names. As for
+// "cairn services", one of the instances needs a lease: settings may look like instances, too.
+func (s *services) servicesIn(ctx context.Context, folders []string) (all []Service, _ error) {
+	if len(folders) > 1 {
+		return nil, errors.New("give services one prefix, or none")
+	}
+	kvs, err := s.source.Services(ctx, cmp.Or(folders...))
+	if err != nil {
+		return nil, err
+	}
+	found, live := map[*client.KeyValue]keylayout.Instance{}, map[string]bool{}
+	for _, kv := range kvs {
+		in, ok := keylayout.InstanceOf(string(kv.Key), string(kv.Value), kv.Lease)
+		if ok && !hasOtherRole(kv) {
+			found[kv], live[in.Service] = in, live[in.Service] || kv.Lease != 0
+		}
+	}
+	named := map[string][]Instance{}
+	for _, kv := range kvs {
+		name := found[kv].Service
+		switch _, ok := found[kv]; {
+		case !ok || !live[name]:
+		case !plainWord().MatchString(name):
+			s.warn(kv, "is left out: the name of its service is no plain word")
+		default:
+			if in, ok := s.instanceOf(kv, found[kv]); ok {
+				named[name] = append(named[name], in)
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(named)) {
+		all = append(all, Service{name, byAddress(named[name])})
+	}
+	return all, nil
+}
+
+func byAddress(all []Instance) []Instance {
 	// After a crash, a process may register beside the key of the old one. The newer one counts.
 	slices.SortFunc(all, func(a, b Instance) int {
 		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(b.revision, a.revision))
 	})
-	return slices.CompactFunc(all, func(a, b Instance) bool { return a.Address == b.Address }), nil
+	return slices.CompactFunc(all, func(a, b Instance) bool { return a.Address == b.Address })
 }
