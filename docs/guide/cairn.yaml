@@ -204,7 +204,7 @@
 #archive-every: 1000000000 # 1s
 
 # How long this member keeps changed and deleted values on its disk, such as 24h, so that cairn undo
-# works after a compaction. At most 7d. With 0, the member saves no new changes.
+# works after a compaction. At most 365d. With 0, the member saves no new changes.
 #history-keep: 0s
 
 

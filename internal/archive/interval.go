@@ -22,11 +22,15 @@ type Interval struct {
 type cadence struct {
 	precision  time.Duration // the writes of a moment are at most this much older
 	longestGap time.Duration // between two moments of a clock that runs
+
+	// afterOmitted has the revisions of the moments that are Late only because earlier ones are
+	// left out. The gap before them is no jump.
+	afterOmitted map[int64]bool
 }
 
 var (
-	archiveCadence = cadence{lateAfter, silence}
-	localCadence   = cadence{widestPeriod, math.MaxInt64} // an idle member adds no moment
+	archiveCadence = cadence{lateAfter, silence, nil}
+	localCadence   = cadence{widestPeriod, math.MaxInt64, nil} // an idle member adds no moment
 )
 
 // crossing is a place between two moments at which a clock may have shown the wanted time.
@@ -125,7 +129,8 @@ func findCrossings(
 			add(c)
 			beyond = m.Time
 		case !back:
-			if m.Time.Sub(prev.Time) > behind.setback()/2 {
+			omitted := m.Late && notes.afterOmitted[m.Revision]
+			if !omitted && m.Time.Sub(prev.Time) > behind.setback()/2 {
 				behind = crossing{}
 			}
 		case reached && at.Sub(prev.Time) < idleEvery: // an idle leader leaves no later moment

@@ -24,8 +24,9 @@ const (
 	maxFiles   = 8 * usualFiles
 	// longestHold is how long a compaction waits for the local history.
 	longestHold = time.Minute
-	// longestKeep is the highest --history-keep. No file says for how long it was meant.
-	longestKeep = 7 * day
+	// leastKeep is for a member without --history-keep. No release up to 0.11.0 took more, and
+	// their files do not say for how long they were meant.
+	leastKeep = 7 * day
 	// gapsInKeep bounds the age that one jump of the clock in an earlier run adds to older files.
 	gapsInKeep = 8
 )
@@ -69,6 +70,8 @@ type Local struct {
 	bytes     atomic.Int64 // of the files
 
 	oldestSaved atomic.Int64 // the files have all changes after it; 0 if they cannot be used
+	oldestTime  atomic.Int64 // of that revision
+	lastPeriods atomic.Pointer[filePeriods]
 
 	mu     sync.Mutex   // held while a file is written
 	files  []*localFile // without a gap, and up to next
@@ -77,6 +80,8 @@ type Local struct {
 	proven bool // the files are the past of the member's data
 	heals  int  // that are replacing the data
 	cause  string
+
+	keptFor time.Duration // the longest Keep of the earlier runs that have written the files
 }
 
 // NewLocal returns a local history that holds compactions back until Start.
@@ -84,7 +89,7 @@ func NewLocal(c LocalConfig) *Local {
 	l := &Local{LocalConfig: c, wake: make(signal, 1), cause: "its local history began there"}
 	l.next = wire.Rev{Main: c.Revision + 1}
 	l.times.clock = c.Clock
-	l.times.limit = int(max(c.Keep, day) / noteEvery * 5 / 4) // each file adds a period, too
+	l.times.limit = int(day / noteEvery * 5 / 4) // each file adds a period, too
 	return l
 }
 
@@ -103,7 +108,7 @@ func (l *Local) Start(m LocalMember, keepTimes bool) {
 		l.running.Go(func() { l.run(ctx) })
 	} else if _, err := os.Stat(l.Dir); err == nil {
 		l.Logger.Warn("--history-keep is not set, so the local history ends here. To use it, set "+
-			"the flag before the next compaction. Its files expire after 7 days", "dir", l.Dir)
+			"the flag before the next compaction. Its files expire as before", "dir", l.Dir)
 		l.running.Go(func() {
 			for l.expire() && clock.Sleep(ctx, time.Minute) == nil {
 			}
@@ -148,7 +153,12 @@ func (l *Local) Note(ctx context.Context) {
 
 // TimeOf returns the Unix milliseconds of a revision that the member has, or 0 if they are not
 // known. They are up to a second late, or a few seconds during an election.
-func (l *Local) TimeOf(revision int64) int64 { return l.times.of(revision) }
+func (l *Local) TimeOf(revision int64) int64 {
+	if ms := l.times.of(revision); ms > 0 {
+		return ms
+	}
+	return l.savedTimeOf(revision)
+}
 
 // Current reports whether the member had all writes a moment ago.
 func (l *Local) Current() bool { return l.times.of(math.MaxInt64) > 0 }
@@ -290,11 +300,12 @@ func (l *Local) verify(v *machine.View, current bool) error {
 		}
 	}
 	if !l.proven {
-		var older []period
-		for _, f := range l.files {
-			older, f.Times = append(older, f.Times...), nil
+		for _, f := range slices.Backward(l.files) {
+			if len(f.Times) > 0 { // the next file begins with the last period
+				l.times.prepend(f.Times[len(f.Times)-1:])
+				break
+			}
 		}
-		l.times.prepend(older)
 		l.proven = true
 	}
 	if removed := v.KV.WithUnremoved().CompactRev(); removed >= l.next.Main {
@@ -313,7 +324,7 @@ func (l *Local) restart(after int64, cause string) error {
 	return l.removeAll()
 }
 
-func (l *Local) keep() time.Duration { return cmp.Or(l.Keep, longestKeep) }
+func (l *Local) keep() time.Duration { return cmp.Or(l.Keep, max(l.keptFor, leastKeep)) }
 
 func (l *Local) shorten(budget int64) (err error) {
 	for len(l.files) > 0 && err == nil {

@@ -167,7 +167,7 @@ func TestLocalHistoryEndsAndSaysWhy(t *testing.T) {
 				Logger: r.local.Logger})
 			r.local.Start(r, false)
 			r.w.Cleanup(r.local.Stop)
-			pass(longestKeep - time.Hour)
+			pass(leastKeep - time.Hour)
 			require.Len(r.w, r.fileNames(), 5)
 			pass(time.Hour + 2*time.Minute)
 		},
@@ -263,7 +263,7 @@ func TestLocalHistoryWithADamagedFile(t *testing.T) {
 		name := r.fileNames()[1]
 		data, err := os.ReadFile(name)
 		require.NoError(t, err)
-		data[len(data)-10]++
+		data[len(data)-len(appendSummary(nil, r.local.files[1]))-10]++
 		require.NoError(t, os.WriteFile(name, data, 0o600))
 		r.requireOldest(21, "damaged")
 		r.local.Stop()

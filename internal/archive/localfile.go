@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/history"
@@ -25,7 +26,8 @@ const (
 	localFileBytes = 2 << 20 // a file ends soon after that much data
 )
 
-// localFile is the first line of a file of the local history (docs/format/datadir.md).
+// localFile is the first line of a file of the local history, or its summary
+// (docs/format/datadir.md). The memory has the summary, whose Times are an outline.
 type localFile struct {
 	Format   int              `json:"format"`
 	From     wire.Rev         `json:"from"`
@@ -34,8 +36,14 @@ type localFile struct {
 	Position history.Position `json:"position"` // of the member then
 	Times    []period         `json:"times"`
 	Endings  []byte           `json:"endings,omitempty"` // see packEndings
-	size     int64
-	birth    birth
+
+	// Only the summary has these fields.
+	Keys      []byte        `json:"keys,omitempty"`      // see packPrefixes
+	StepsBack bool          `json:"stepsBack,omitempty"` // the clock has, between two periods
+	Keep      time.Duration `json:"keep,omitempty"`
+
+	size  int64
+	birth birth
 }
 
 func (l *Local) path(from wire.Rev) string {
@@ -49,12 +57,14 @@ func (l *Local) save(v *machine.View) (err error) {
 	f.birth = birth{f.Written, time.Now()}
 	f.Position.History = historyAt(v.History, v.Applied)
 	var plain []byte
+	var keys []string
 	f.Next, err = readDatabase(v.KV, Query{From: f.From, To: v.KV.Rev(), Previous: true},
 		func(c wire.Change) bool {
 			if len(plain) >= localFileBytes {
 				return false
 			}
 			plain = appendChange(plain, c)
+			keys = append(keys, strings.Clone(c.KV.Key()))
 			return true
 		})
 	if err != nil {
@@ -74,10 +84,13 @@ func (l *Local) save(v *machine.View) (err error) {
 	if err := vfs.OSAs(filepath.Dir(l.Dir)).MkdirAll(l.Dir, vfs.DirMode); err != nil {
 		return err
 	}
-	if err := replaceFile(l.path(f.From), data.Bytes()); err != nil {
+	f.summarize()
+	f.Keys, f.Keep = packPrefixes(keys), l.Keep
+	whole := appendSummary(data.Bytes(), f)
+	if err := replaceFile(l.path(f.From), whole); err != nil {
 		return err
 	}
-	f.Times, f.Endings, f.size = nil, nil, int64(data.Len())
+	f.size = int64(len(whole))
 	l.files, l.next = append(l.files, f), f.Next
 	l.bytes.Add(f.size)
 	return nil
@@ -128,14 +141,15 @@ func (l *Local) load() error {
 	var unusable []string
 	for _, name := range slices.Backward(names) {
 		path := filepath.Join(l.Dir, name.Name())
-		f, err := readLocalHeader(path)
+		f, err := readLocalSummary(path)
 		if err != nil {
 			return err
 		}
 		if f != nil && l.path(f.From) == path &&
 			(files == nil || f.Next == files[len(files)-1].From) {
+			l.keptFor = max(l.keptFor, f.Keep)
 			next = next.before(f.Written, l.keep()/gapsInKeep)
-			f.birth, f.Endings = next, nil
+			f.birth = next
 			files = append(files, f)
 		} else {
 			unusable = append(unusable, path)

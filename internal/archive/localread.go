@@ -53,7 +53,11 @@ func (l *Local) Latest(ctx context.Context) (*machine.View, error) {
 
 // IntervalAt returns the revisions that a time can mean. With an error, no choice is safe.
 func (l *Local) IntervalAt(v *machine.View, at time.Time) (Interval, error) {
-	return l.times.intervalAt(at, v.KV.Rev())
+	t, err := l.timesAround(at)
+	if err != nil {
+		return Interval{}, err
+	}
+	return t.intervalAt(at, v.KV.Rev())
 }
 
 // Now reads the clock from which the times come.
@@ -63,7 +67,7 @@ func (l *Local) Now() time.Time { return l.Clock.exact() }
 // continue. After an error, the caller must drop what it has taken.
 func (l *Local) Changes(v *machine.View, q Query, take func(wire.Change) bool) (wire.Rev, error) {
 	bytes := 0
-	for files := 0; q.From.Main <= q.To && files < scanFiles && bytes < scanBytes; files++ {
+	for files := 0; q.From.Main <= q.To && files < scanFiles && bytes < scanBytes; {
 		f, err := l.fileWith(v, q.From)
 		if err != nil {
 			return q.From, err
@@ -71,6 +75,11 @@ func (l *Local) Changes(v *machine.View, q Query, take func(wire.Change) bool) (
 		if f == nil {
 			return readDatabase(v.KV, q, take)
 		}
+		if !f.mayHave(q.Keys) {
+			q.From = f.Next
+			continue
+		}
+		files++
 		next, size, err := l.readFile(f, q, take)
 		if err != nil {
 			return next, &GoneError{completeAfter(f.Next), "it cannot read a file: " + err.Error()}

@@ -14,7 +14,11 @@ func (l *Local) Reach(v *machine.View) (revision int64, at time.Time) {
 	if saved := l.oldestSaved.Load(); saved > 0 && v.Level() >= wire.Level3 {
 		revision = min(revision, saved)
 	}
-	if ms := l.TimeOf(revision); ms > 0 {
+	ms := l.times.of(revision)
+	if ms == 0 && revision == l.oldestSaved.Load() {
+		ms = l.oldestTime.Load()
+	}
+	if ms > 0 {
 		at = time.UnixMilli(ms).UTC()
 	}
 	return revision, at
@@ -27,7 +31,13 @@ func (l *Local) publishReach() {
 		first = l.files[0].From
 	}
 	if l.Keep > 0 && l.proven {
-		l.oldestSaved.Store(max(completeAfter(first), 1))
+		oldest := max(completeAfter(first), 1)
+		var outline []period
+		if f := l.fileWithPeriod(oldest); f != nil {
+			outline = f.Times
+		}
+		l.oldestTime.Store(timeIn(outline, oldest))
+		l.oldestSaved.Store(oldest)
 	} else {
 		l.oldestSaved.Store(0)
 	}

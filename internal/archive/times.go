@@ -37,6 +37,15 @@ type times struct {
 	mu      sync.Mutex
 	list    []period // with ascending revisions
 	current int64    // at this time, the list had each acknowledged revision
+
+	// afterOmitted has the last revisions of the periods before which an outline has left some out.
+	afterOmitted map[int64]bool
+}
+
+func (t *times) clone() *times {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return &times{clock: t.clock, limit: t.limit, list: slices.Clone(t.list), current: t.current}
 }
 
 // note adds the member's revision. current is the start of a linearizable read that has succeeded
@@ -97,19 +106,23 @@ func (t *times) between(first, end int64) []period {
 	return slices.DeleteFunc(slices.Clone(t.list[from:t.find(end)]), period.empty)
 }
 
-// prepend adds the periods of earlier runs, which may repeat each other.
+// prepend adds the periods of earlier runs.
 func (t *times) prepend(older []period) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var joined []period
+	t.list = joinPeriods(slices.Concat(older, t.list))
+}
+
+// joinPeriods takes periods that may repeat each other.
+func joinPeriods(all []period) (joined []period) {
 	var last int64
-	for _, p := range slices.Concat(older, t.list) {
+	for _, p := range all {
 		if p.Last > last {
 			p.First, last = max(p.First, last+1), p.Last
 			joined = append(joined, p)
 		}
 	}
-	t.list = joined
+	return joined
 }
 
 // of returns the time of a revision that the member has, or 0.
@@ -161,7 +174,9 @@ func (t *times) moments(latest int64) iter.Seq[Moment] {
 func (t *times) intervalAt(at time.Time, latest int64) (Interval, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	p, found := placeTime(t.moments(latest), at, localCadence)
+	notes := localCadence
+	notes.afterOmitted = t.afterOmitted
+	p, found := placeTime(t.moments(latest), at, notes)
 	switch {
 	case !found:
 		first := t.open(latest)

@@ -61,8 +61,8 @@ func CheckArchiveKeyFile(name string) error {
 }
 
 func (c *Config) checkHistoryKeep() error {
-	if keep := c.HistoryKeep; keep != 0 && (keep < time.Minute || keep > 7*24*time.Hour) {
-		return fmt.Errorf("--history-keep must be 0, or from 1m to 7d (set to %v): "+
+	if keep := c.HistoryKeep; keep != 0 && (keep < time.Minute || keep > 365*24*time.Hour) {
+		return fmt.Errorf("--history-keep must be 0, or from 1m to 365d (set to %v): "+
 			"use --archive for a longer time", keep)
 	}
 	return nil

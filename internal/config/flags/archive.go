@@ -25,8 +25,8 @@ func (t *table) archive(c *config.ArchiveConfig) {
 func (t *table) localHistory(c *config.Config) {
 	t.add("history-keep", days(&c.HistoryKeep),
 		"How long this member keeps changed and deleted values on its disk, such as 24h, "+
-			"so that cairn undo works after a compaction. At most 7d. With 0, the member saves "+
-			"no new changes.")
+			"so that cairn undo works after a compaction. At most 365d. With 0, the member "+
+			"saves no new changes.")
 }
 
 // days is a duration that may also be a number of days.

@@ -113,17 +113,17 @@ func (s *site) start(m *process.Member, logs string, args ...string) {
 
 // configure shortens the retentions in the file of a member, and returns its path.
 func (s *site) configure(m *process.Member, retention time.Duration, key string) string {
-	const hourly, weekly = "auto-compaction-retention: 1h\n", "history-keep: 7d\n"
+	const hourly, monthly = "auto-compaction-retention: 1h\n", "history-keep: 30d\n"
 	file := filepath.Join(s.dir, m.Name, "cairn.yaml")
 	text, err := os.ReadFile(file)
 	require.NoError(s.t, err)
 	require.Contains(s.t, string(text), hourly)
-	require.Contains(s.t, string(text), weekly)
+	require.Contains(s.t, string(text), monthly)
 	short := fmt.Sprintf("auto-compaction-retention: %[1]v\nhistory-keep: %[4]v\n"+
 		"archive-keep: %[1]v\narchive: %[2]s\narchive-key-file: %[3]s\n"+
 		"enable-pprof: true\nbcrypt-cost: 4\n", retention, archiveURL, key,
 		max(retention, time.Minute)) // the shortest local history
-	text = []byte(strings.NewReplacer(hourly, short, weekly, "").Replace(string(text)))
+	text = []byte(strings.NewReplacer(hourly, short, monthly, "").Replace(string(text)))
 	require.NoError(s.t, os.WriteFile(file, text, 0o600))
 	return file
 }

@@ -40,7 +40,7 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	line("auto-compaction-retention: 1h")
 	line("\n# For \"cairn history\" and \"cairn undo\": old values, also deleted secrets, in at most")
 	line("# 2 GiB of the data directory, and who wrote them, in at most 1.1 GiB.")
-	line("history-keep: 7d")
+	line("history-keep: 30d")
 	line("audit-log: %q", auditLog)
 	line("\nlisten-client-urls: %q", m.listening().ClientURL())
 	line("advertise-client-urls: %q", m.ClientURL())
