@@ -30,7 +30,7 @@ clientPort=%d
 dataDir=%s
 %s`
 
-// ZooKeeper prepares a cluster of Debian's ZooKeeper in dir.
+// ZooKeeper prepares a cluster of ZooKeeper in dir.
 func ZooKeeper(ctx context.Context, dir string) (Cluster, error) {
 	version, classPath, err := fetch(ctx, "zookeeper")
 	if err != nil {
