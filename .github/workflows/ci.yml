@@ -46,6 +46,19 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 26
+      - if: matrix.job != 'change'
+        uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - if: matrix.job != 'change'
+        uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - if: matrix.job != 'change'
+        uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # For scripts that source this file: free_port sets $port to a port of 127.0.0.1, which no other process gets until
 # the script has ended. Call it in the script's own shell, not in $(...).
+# With PORTS_IN_A_ROW=1 in the environment, the first 12 ports follow each other.
 ports_module=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 reserved_ports=()
 free_port() {

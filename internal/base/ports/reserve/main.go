@@ -45,18 +45,32 @@ func run() error {
 	if os.Getenv(inBackground) == "" {
 		return startCopy()
 	}
-	for range n {
-		addr, err := ports.Addr()
-		if err != nil {
-			return err
-		}
-		fmt.Println(strings.TrimPrefix(addr, "127.0.0.1:"))
+	if err := printPorts(n); err != nil {
+		return err
 	}
 	if err := os.Stdout.Close(); err != nil { // the copy's parent waits for it
 		return err
 	}
 	for syscall.Kill(pid, 0) == nil {
 		time.Sleep(100 * time.Millisecond)
+	}
+	return nil
+}
+
+func printPorts(n int) error {
+	if os.Getenv("PORTS_IN_A_ROW") != "" {
+		first, err := ports.Block(n)
+		for i := 0; i < n && err == nil; i++ {
+			fmt.Println(first + i)
+		}
+		return err
+	}
+	for range n {
+		addr, err := ports.Addr()
+		if err != nil {
+			return err
+		}
+		fmt.Println(strings.TrimPrefix(addr, "127.0.0.1:"))
 	}
 	return nil
 }

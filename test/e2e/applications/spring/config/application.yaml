@@ -1,0 +1,4 @@
+orders:
+  stage: default
+server:
+  address: 127.0.0.1
