@@ -100,3 +100,33 @@ func TestTheRecordsOfWorkersDeclareAQueue(t *testing.T) {
 		require.Contains(t, m.OK("queue list"), name+"/q ")
 	}
 }
+
+// Such a queue of cairn 0.11.0 has no key that declares it.
+func TestAQueueWithOnlyWaitingTasksKeepsThem(t *testing.T) {
+	m := clitest.Start(t, AddCommands)
+	dir, task := t.TempDir(), "shop/mails/"+tenant
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "a"), []byte("2"), 0o600))
+	before := m.Put(0, "shop/a", "1")
+	m.Put(0, task, "mail")
+
+	require.Contains(t, m.OK("apply "+dir+" shop --prune"), "Warning: "+task+" may be a task")
+	m.Run(1, "", "apply "+dir+" shop --prune --yes")
+	m.Run(1, "", "undo shop/ --yes")
+	m.OK("apply " + dir + " shop --yes")
+	m.OK("undo shop/ --at " + before + " --changed --created --yes")
+	require.Equal(t, []string{"a", "mails/" + tenant}, rendered(m, "shop/"))
+	require.Equal(t, map[string]string{"shop/a": "1", task: "mail"}, m.All())
+
+	require.NoError(t, queue.Queue{Client: m.Client, Name: "shop/mails"}.Add(t.Context(), "next"))
+	m.OK("apply " + dir + " shop --prune --yes")
+	require.Equal(t, []string{"a"}, rendered(m, "shop/"))
+	require.Equal(t, "mail", m.All()[task])
+}
+
+func TestRenderNamesAKeyThatItsFormLeavesOut(t *testing.T) {
+	m := clitest.Start(t, AddCommands)
+	m.Put(0, "app/a", "1", "app/db:5432", `{"addr": "db:5432"}`, "app/eu:west/drained", "no")
+	out := m.OK("render app/ " + t.TempDir())
+	require.Contains(t, out, `the key "app/db:5432" is left out`)
+	require.Contains(t, out, `the key "app/eu:west/drained" is left out`)
+}

@@ -205,15 +205,23 @@ func (a *apply) doubtOfPrune(p *plan) string {
 	if p.counts[remove] > 0 && strings.Trim(a.prefix, "/") == "" {
 		return fmt.Sprintf("the prefix %q may come from an empty variable", a.prefix)
 	}
-	for _, w := range p.change.Writes {
-		if w.Delete && keylayout.RoleOf(w.Key, "", 0) == keylayout.RoleTask {
-			return words.Shown(w.Key) + " may be a task that waits for the first worker of a queue"
-		}
+	if doubt := doubtOfTask(p); doubt != "" {
+		return doubt
 	}
 	for _, g := range a.gaps {
 		if g.losesKeys(p.change.Writes) {
 			return words.Shown(g.path) + " is empty, maybe because a step has failed or a " +
 				"submodule is missing"
+		}
+	}
+	return ""
+}
+
+// doubtOfTask names a deletion that may hit a queue which nobody has declared yet, or returns "".
+func doubtOfTask(p *plan) string {
+	for _, w := range p.change.Writes {
+		if w.Delete && keylayout.RoleOf(w.Key, "", 0) == keylayout.RoleTask {
+			return words.Shown(w.Key) + " may be a task that waits for the first worker of a queue"
 		}
 	}
 	return ""
@@ -302,6 +310,9 @@ func (a *apply) endPreview(p *plan) error {
 	}
 	if p.inherited != "" {
 		a.Say("Warning: %s.", doubtOfMove(p))
+	}
+	if doubt := doubtOfTask(p); doubt != "" {
+		a.Say("Warning: %s.", doubt)
 	}
 	flags := ""
 	if size := p.change.Size(); size > usualRequestBytes && !a.parts {

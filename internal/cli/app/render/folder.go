@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/app/secrets"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/programs/declared"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/programs/loss"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
@@ -29,6 +30,7 @@ type folder struct {
 	record  *record           // nil before the first round
 	current map[string][]byte // the files that the last round has left right, by path
 	origin  *origin           // nil before the first round
+	leftOut keylayout.FormNotes
 }
 
 func (f *folder) owesReload() bool               { return false }
@@ -47,6 +49,10 @@ func (f *folder) update(ctx context.Context, keys *keyCopy, _ bool) (int, []erro
 	kvs, err := declared.NewJudge(keys.client, f.prefix).Settings(ctx, all)
 	if err != nil {
 		return 0, []error{err}
+	}
+	f.leftOut.Say = func(text string) { f.app.Note("Warning: %s.", text) }
+	for _, kv := range all {
+		f.leftOut.Note(string(kv.Key), kv.Value, kv.Lease)
 	}
 	group := loss.Group{Range: follow.Prefix(f.prefix), All: all, Used: kvs}
 	if len(kvs) == 0 && f.isNew() {
