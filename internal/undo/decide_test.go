@@ -54,3 +54,9 @@ func TestAKeyWithAnotherLeaseDiffers(t *testing.T) {
 	require.True(t, difference{old: kv(7), now: kv(7)}.isEmpty())
 	require.False(t, difference{old: kv(7), now: kv(0)}.isEmpty())
 }
+
+func TestOnlyAPreviewAllowsToDeleteWhatMayBeATask(t *testing.T) {
+	d := difference{now: &client.KeyValue{Key: []byte("q/1123456789012345678")}, noTask: true}
+	require.Equal(t, NoSetting, Choice{Created: true, Unseen: true}.decide(d).Left)
+	require.Empty(t, Choice{Created: true}.decide(d).Left)
+}

@@ -4,8 +4,10 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/changemark"
 )
 
 // background repeatedly calls do with a random member, after random delays. No client waits for the
@@ -36,7 +38,7 @@ func (s *system) lock(m *member) {
 	if key := []byte("lock"); s.w.chance(30) {
 		m.propose(wire.KindPut, &pb.PutRequest{Key: key}, nil)
 	} else {
-		m.propose(wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: key}, nil)
+		m.propose(wire.KindDeleteRange, marked(m, &pb.DeleteRangeRequest{Key: key}), nil)
 	}
 }
 
@@ -45,8 +47,16 @@ func (s *system) lock(m *member) {
 func (s *system) readPast(m *member) {
 	rev := s.truth.machine.View().KV.Rev() - s.w.rng.Int64N(5)
 	past := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Revision: max(rev, 1)}
-	m.propose(wire.KindTxn, &pb.TxnRequest{Success: []*pb.RequestOp{
+	m.propose(wire.KindTxn, marked(m, &pb.TxnRequest{Success: []*pb.RequestOp{
 		{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("look"),
 			Value: []byte("seen")}}},
-		{Request: &pb.RequestOp_RequestRange{RequestRange: past}}}}, nil)
+		{Request: &pb.RequestOp_RequestRange{RequestRange: past}}}}), nil)
+}
+
+// marked makes the requests of one life of a member one change. The hash of the state has the
+// marks, so all members must agree on them, also after a snapshot or a restart.
+func marked(m *member, request proto.Message) proto.Message {
+	mark := changemark.Mark{ID: uint64(m.life), Command: changemark.Load}
+	request.ProtoReflect().SetUnknown(mark.Append(nil))
+	return request
 }

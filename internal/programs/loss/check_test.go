@@ -128,6 +128,7 @@ func run(t *testing.T, script string, isEtcd bool) string {
 
 func TestDeletedOrLost(t *testing.T) {
 	const same = "as cairn"
+	const digits, noTask = "1123456789012345678", "0000000000000000000"
 	const one, two = "~web/a:1=a:1", "~web/b:1=b:1"
 	for _, c := range []struct{ script, cairn, etcd string }{
 		{"a=1 b=1 read -b a=2 c=1", "", same},
@@ -164,6 +165,9 @@ func TestDeletedOrLost(t *testing.T) {
 
 		{"a=1 backup " + one + " read restore", "missing web/a:1", same},
 		{"a=1 backup " + one + " read restore " + two, "", same},
+		{"a=1 backup q/" + digits + "=1 read restore", "missing q/" + digits, same},
+		{"q.taken/queue.taken/attempts/" + noTask + "=1 backup q/" + digits + "=1 read restore", "",
+			same},
 		{one + " backup -web/a:1 read restore", "", same},
 	} {
 		if c.etcd == same {
@@ -184,4 +188,11 @@ func TestTheMessageNamesEachKindAndTheCommand(t *testing.T) {
 		`It has an older value of "app/a". It has the deleted "app/c" again. `+
 		`It may be a restored, an emptied or a wrong one. `+
 		`Write the keys, or confirm that they are right as they are: `+Confirm("app/").String())
+}
+
+// apply writes such a key for an empty list, and other tools for each folder.
+func TestAnEmptyFolderKeyWithoutALeaseConfirmsNothing(t *testing.T) {
+	for _, isEtcd := range []bool{false, true} {
+		require.Equal(t, "missing b", run(t, "a=1 backup b=1 read restore read =", isEtcd))
+	}
 }
