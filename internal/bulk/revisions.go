@@ -79,6 +79,19 @@ func (r Revisions) Covers(other Revisions) bool {
 	})
 }
 
+// Split returns the revisions up to one, and those after it.
+func (r Revisions) Split(at int64) (upTo, after Revisions) {
+	for _, span := range r {
+		if span.First <= at {
+			upTo.Add(span.First, min(span.Last, at))
+		}
+		if span.Last > at {
+			after.Add(max(span.First, at+1), span.Last)
+		}
+	}
+	return upTo, after
+}
+
 // Union returns the revisions that are in any of some sets.
 func Union(sets ...Revisions) (all Revisions) {
 	spans := slices.Concat(sets...)

@@ -45,14 +45,18 @@ func (m *Mark) Partial() bool { return m.Revisions.First() > m.First }
 
 // standsAlone reports whether a change must not join a run. A del is one request, and a loop of a
 // script may send many.
-func (m *Mark) standsAlone() bool { return m != nil && m.Command != changemark.Del }
+func (m *Mark) standsAlone() bool { return m != nil && MayGoOn(m.Command) }
 
-// WholeChanges adds to some revisions the rest of each marked change of which they have a part.
-// changes must give those of the selected keys from the first named revision on. extended has the
-// marks that have added revisions, or are Partial.
+// MayGoOn reports whether a change of a command may get further requests. No request says that it
+// is the last one, so only a del is surely complete.
+func MayGoOn(command string) bool { return command != "" && command != changemark.Del }
+
+// WholeChanges adds to some revisions the rest of each marked change of which they have a part, up
+// to the revision until. It also returns these marks. changes must give those of the selected keys
+// from the first named revision on.
 func WholeChanges(
-	named Revisions, changes func(each func(Change) error) error,
-) (whole Revisions, extended []*Mark, _ error) {
+	named Revisions, until int64, changes func(each func(Change) error) error,
+) (whole Revisions, met []*Mark, _ error) {
 	marks := map[int64]*Mark{}
 	err := changes(func(c Change) error {
 		// The span of a run has other revisions, too, if an undo would ignore their changes.
@@ -67,9 +71,8 @@ func WholeChanges(
 	}
 	sets := []Revisions{named}
 	for _, first := range slices.Sorted(maps.Keys(marks)) {
-		if m := marks[first]; !named.Covers(m.Revisions) || m.Partial() {
-			sets, extended = append(sets, m.Revisions), append(extended, m)
-		}
+		taken, _ := marks[first].Revisions.Split(until)
+		sets, met = append(sets, taken), append(met, marks[first])
 	}
-	return bulk.Union(sets...), extended, nil
+	return bulk.Union(sets...), met, nil
 }

@@ -203,6 +203,29 @@ func (f *RunFinder) Add(c Change) intent.Verdict {
 	return v
 }
 
+// AddPut takes a put after the last Add, for a finder that has got only deletions. It reports
+// whether one of them turns out to be a transaction that does more than delete.
+func (f *RunFinder) AddPut(c Change) bool {
+	f.finish()
+	deletions := f.requests[Deletion]
+	i, found := slices.BinarySearchFunc(deletions, c.Revision, func(r request, revision int64) int {
+		return cmp.Compare(r.revision, revision)
+	})
+	if !found || c.Deleted || roleOf(c.Kv) != "" || c.changesNothing() {
+		return false
+	}
+	deletions[i].counts[Overwrite]++
+	return true
+}
+
+// FirstDeletion returns the revision of the oldest deletion that the finder has, or 0.
+func (f *RunFinder) FirstDeletion() int64 {
+	if f.finish(); len(f.requests[Deletion]) == 0 {
+		return 0
+	}
+	return f.requests[Deletion][0].revision
+}
+
 // noteLife finds the keys that are created for a second time.
 func (f *RunFinder) noteLife(r *request, c Change, kind RunKind) {
 	hash := fnv.New64a()

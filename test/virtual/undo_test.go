@@ -229,7 +229,12 @@ func (o *undoOperator) try(line string) (output string, code int) {
 func (o *undoOperator) follow(output, what string) string {
 	advice := regexp.MustCompile("To undo " + what + ": (.*)").FindStringSubmatch(output)
 	require.NotNil(o.t, advice, output)
-	require.Contains(o.t, o.run(advice[1]), "Add --yes to do it.", output)
+	preview, line := o.run(advice[1]), advice[1]+" --yes"
+	if printed := regexp.MustCompile("To do it: (.*)").FindStringSubmatch(preview); printed != nil {
+		line = printed[1]
+	} else {
+		require.Contains(o.t, preview, "Add --yes to do it.", output)
+	}
 	time.Sleep(time.Second)
-	return o.run(advice[1] + " --yes")
+	return o.run(line)
 }

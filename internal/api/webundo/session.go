@@ -112,7 +112,7 @@ func (s *session) takeWholeChanges(ctx context.Context, q *request) (partial boo
 	}
 	named := s.historyAt(q.At)
 	named.Until = q.revisions.Last()
-	whole, extended, err := undo.WholeChanges(q.revisions,
+	whole, marks, err := undo.WholeChanges(q.revisions, math.MaxInt64,
 		func(each func(undo.Change) error) error {
 			return named.Changes(ctx, q.choice().Range, each)
 		})
@@ -120,7 +120,7 @@ func (s *session) takeWholeChanges(ctx context.Context, q *request) (partial boo
 		return false, err
 	}
 	q.revisions, q.At = whole, whole.First()-1
-	return slices.ContainsFunc(extended, (*undo.Mark).Partial), nil
+	return slices.ContainsFunc(marks, (*undo.Mark).Partial), nil
 }
 
 // plan compares the present with a revision. The caller closes the plan.

@@ -36,6 +36,11 @@ func (h *history) fromCluster(ctx context.Context, c *client.Client) error {
 		}
 		h.exists = now != nil && !kube.Decode(now.Value).Deleting
 	}
+	if h.deletesOnly && !h.kubernetes && !h.WantsJSON() {
+		if err := h.findPutsInRuns(ctx, c); err != nil {
+			return err
+		}
+	}
 	return h.finish()
 }
 

@@ -56,6 +56,8 @@ func (o *OldKeys) LastChange(ctx context.Context, c *client.Client, flags string
 	if !ok {
 		return Offer{}, o.noChange(h)
 	}
+	// The mark of a change that still runs may have revisions whose keys were not read.
+	edit.Revisions, _ = edit.Revisions.Split(max(edit.Last, int64(h.previewed)))
 	if newest := edits[0]; newest.First != edit.First {
 		what := "change, which writes deleted keys again"
 		if newest.Leased {

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -21,15 +22,18 @@ func (u *undo) runOnLastChange(ctx context.Context, c *client.Client) error {
 	u.foundMoment, u.ambiguous = true, offer.Ambiguous
 	// The moment alone would also bring back what others delete later.
 	u.revisions, u.deleteCreated = offer.Revisions, true
+	u.mayGoOn = planner.MayGoOn(offer.Command)
 	return u.run(ctx, c)
 }
 
-// takeWholeChanges adds to --revisions the rest of each change that its sender has marked.
-func (u *undo) takeWholeChanges(ctx context.Context, c *client.Client) error {
+// takeWholeChanges adds to --revisions the rest of each change that its sender has marked. A change
+// that still runs counts up to the preview, or else up to latest: the plan has read no more.
+func (u *undo) takeWholeChanges(ctx context.Context, c *client.Client, latest int64) error {
 	if u.revisionList == nil || u.Backup != nil { // a backup has no marks
 		return nil
 	}
-	whole, extended, err := planner.WholeChanges(u.revisions,
+	until := max(cmp.Or(int64(u.previewed), latest), u.revisions.Last())
+	whole, marks, err := planner.WholeChanges(u.revisions, until,
 		func(each func(planner.Change) error) error {
 			return u.Since(ctx, c, func(c past.Change) error {
 				if !u.Range().Match(string(c.Kv.Key)) {
@@ -41,14 +45,19 @@ func (u *undo) takeWholeChanges(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	for _, mark := range extended {
+	for _, mark := range marks {
+		u.mayGoOn = u.mayGoOn || planner.MayGoOn(mark.Command)
+		taken, later := mark.Revisions.Split(until)
+		if later != nil {
+			u.Note("Left alone: the revisions %v, which that %s has made after the preview.", later,
+				mark.Command)
+		}
 		if mark.Partial() {
 			u.Note("Warning: one %s has begun at revision %d, and the members know its revisions "+
 				"only from %d on. The undo takes those.", mark.Command, mark.First,
 				mark.Revisions.First())
-		} else {
-			u.Note("The revisions %v are one %s, so the undo takes them all.", mark.Revisions,
-				mark.Command)
+		} else if !u.revisions.Covers(taken) {
+			u.Note("The revisions %v are one %s, so the undo takes them all.", taken, mark.Command)
 		}
 	}
 	u.revisions, u.At = whole, archive.At{Revision: whole.First() - 1}

@@ -124,3 +124,37 @@ func TestAWriteDuringTheUndoKeepsTheMovedValue(t *testing.T) {
 	require.Contains(t, m.OK("undo a/ --revisions 3 --yes"), "Left alone: a/new, because of a write")
 	require.Equal(t, map[string]string{"a/old": "of a program", "a/new": "v"}, m.All())
 }
+
+func TestThePrintedCommandTakesNoLaterRequestOfAChange(t *testing.T) {
+	for _, line := range []string{"undo a/", "undo a/ --revisions 3"} {
+		m, mark := clitest.Start(t, commands), changemark.New(changemark.Move)
+		m.Put(0, "a/1", "x", "a/2", "y")
+		moveKey(t, m.Client, mark, "a/1", "a/one", "x")
+		_, printed, found := strings.Cut(m.OK(line), "To do it: cairn ")
+		require.True(t, found, line)
+		printed, _, _ = strings.Cut(printed, "\n")
+		moveKey(t, m.Client, mark, "a/2", "a/two", "y")
+
+		require.Contains(t, m.OK(printed),
+			"Left alone: the revisions 4, which that move has made after the preview.")
+		require.Equal(t, map[string]string{"a/1": "x", "a/two": "y"}, m.All())
+	}
+}
+
+func TestATransactionThatAlsoPutsJoinsNoRunOfDeletions(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a/1", "x", "a/2", "x", "a/3", "x", "a/todo", "order")
+	remove := func(key string, puts ...client.Op) {
+		_, err := m.Client.Txn(t.Context()).Then(append(puts, client.OpDelete(key))...).Commit()
+		require.NoError(t, err)
+	}
+	remove("a/1")
+	remove("a/todo", client.OpPut("a/done", "paid"))
+	remove("a/2")
+	remove("a/3")
+	for _, flags := range []string{"", " --deleted", " --deleted --limit 0", " --deleted --limit 1"} {
+		require.Regexp(t, `cairn undo a/ --revisions (3,5-6|5-6|6) `,
+			m.OK("history a/ --prefix"+flags))
+		require.NotRegexp(t, `--revisions 3-`, m.OK("history a/ --prefix"+flags), flags)
+	}
+}

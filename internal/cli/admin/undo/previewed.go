@@ -40,8 +40,11 @@ func (c consent) isAfterPreview(change past.Change) bool {
 // flagsToWrite turn a preview into the command that writes its plan. began is a revision from
 // before the plan has read the present.
 func (u *undo) flagsToWrite(began int64) (flags string) {
-	if u.revisions == nil || u.previewed > 0 { // a list of revisions gets no further changes
+	switch {
+	case u.revisions == nil || u.previewed > 0:
 		flags = cmp.Or(u.previewed, past.Previewed(began)).Flag()
+	case u.mayGoOn: // its later requests would join the revisions
+		flags = past.Previewed(u.revisions.Last()).Flag()
 	}
 	if u.Backup.IsForeign() {
 		flags += " --" + past.ForeignBackupFlag

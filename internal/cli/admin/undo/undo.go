@@ -46,6 +46,7 @@ type undo struct {
 	values        bool
 	revisionList  layout.Repeated      // the values of --revisions
 	revisions     planner.Revisions    // the same, parsed
+	mayGoOn       bool                 // they have a marked change that may get further requests
 	reverseFlags  string               // for the command that undoes this one
 	clusterFlags  string               // for the same undo without its backup
 	sourceFlags   string               // with which `cairn kube` reads the same source
@@ -239,10 +240,13 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 			"revisions", u.revisions.Last())
 	}
 	u.KeepChanges()
-	if err := u.takeWholeChanges(ctx, c); err != nil {
+	if err := u.takeWholeChanges(ctx, c, latest); err != nil {
 		return bulk.NothingWritten(err)
 	}
-	u.seen = u.openPreview(ctx, c, u.Selection)
+	// Revisions from before the preview need no comparison: they leave each later write alone.
+	if u.revisions == nil || u.revisions.Last() > int64(u.previewed) {
+		u.seen = u.openPreview(ctx, c, u.Selection)
+	}
 	if err := u.begin(ctx, c); err != nil {
 		return err
 	}
