@@ -220,7 +220,8 @@ func (f *RunFinder) AddPut(c Change) bool {
 
 // FirstDeletion returns the revision of the oldest deletion that the finder has, or 0.
 func (f *RunFinder) FirstDeletion() int64 {
-	if f.finish(); len(f.requests[Deletion]) == 0 {
+	f.finish()
+	if len(f.requests[Deletion]) == 0 {
 		return 0
 	}
 	return f.requests[Deletion][0].revision

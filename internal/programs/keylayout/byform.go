@@ -40,7 +40,8 @@ func (n *FormNotes) Note(key string, value []byte, lease int64) {
 	if n.named == nil {
 		n.named = map[string]bool{}
 	}
-	if n.named[key] = true; len(n.named) > maxNamed {
+	n.named[key] = true
+	if len(n.named) > maxNamed {
 		n.Say("more keys with the form of an instance or a drain mark are left out. " +
 			"`cairn services` lists them")
 		return
