@@ -127,17 +127,19 @@ func TestAWriteDuringTheUndoKeepsTheMovedValue(t *testing.T) {
 
 func TestThePrintedCommandTakesNoLaterRequestOfAChange(t *testing.T) {
 	for _, line := range []string{"undo a/", "undo a/ --revisions 3"} {
-		m, mark := clitest.Start(t, commands), changemark.New(changemark.Move)
-		m.Put(0, "a/1", "x", "a/2", "y")
-		moveKey(t, m.Client, mark, "a/1", "a/one", "x")
-		_, printed, found := strings.Cut(m.OK(line), "To do it: cairn ")
-		require.True(t, found, line)
-		printed, _, _ = strings.Cut(printed, "\n")
-		moveKey(t, m.Client, mark, "a/2", "a/two", "y")
+		t.Run(line, func(t *testing.T) {
+			m, mark := clitest.Start(t, commands), changemark.New(changemark.Move)
+			m.Put(0, "a/1", "x", "a/2", "y")
+			moveKey(t, m.Client, mark, "a/1", "a/one", "x")
+			_, printed, found := strings.Cut(m.OK(line), "To do it: cairn ")
+			require.True(t, found, line)
+			printed, _, _ = strings.Cut(printed, "\n")
+			moveKey(t, m.Client, mark, "a/2", "a/two", "y")
 
-		require.Contains(t, m.OK(printed),
-			"Left alone: the revisions 4, which that move has made after the preview.")
-		require.Equal(t, map[string]string{"a/1": "x", "a/two": "y"}, m.All())
+			require.Contains(t, m.OK(printed),
+				"Left alone: the revisions 4, which that move has made after the preview.")
+			require.Equal(t, map[string]string{"a/1": "x", "a/two": "y"}, m.All())
+		})
 	}
 }
 
