@@ -43,7 +43,8 @@ func Rejection(ctx context.Context, endpoints []string, cfg *tls.Config) error {
 // concernsCertificate leaves out the alerts of a proxy or a member that is broken. Package tls
 // exports only their texts. TLS 1.2 has no alert for a missing certificate but the general one.
 func concernsCertificate(alert error) bool {
-	return strings.Contains(alert.Error(), "certificate") || alert.Error() == "tls: handshake failure"
+	text := alert.Error()
+	return strings.Contains(text, "certificate") || text == "tls: handshake failure"
 }
 
 // shakeHands returns nil for an endpoint that does not object.

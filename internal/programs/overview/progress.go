@@ -14,8 +14,7 @@ import (
 )
 
 const (
-	// shortPatience lets an instance that has lost its lease, or has just started, write its
-	// record.
+	// shortPatience lets an instance write its record, after its start or the loss of its lease.
 	shortPatience = 15 * time.Second
 	// silencePatience outlasts the lease of an instance that has died.
 	silencePatience = 90 * time.Second

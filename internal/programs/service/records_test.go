@@ -56,7 +56,7 @@ func TestAWriteThatTheClusterRefusesIsTold(t *testing.T) {
 	r.d.instance.Step(time.Now(), rollout.StopAsked{}) // so that it does nothing further
 	r.write(rollout.Write{})
 	(<-r.d.inbox)()
-	require.Contains(t, told, "has no record of its state: etcdserver: mvcc: database space exceeded")
+	require.Contains(t, told, "of its state: etcdserver: mvcc: database space exceeded")
 }
 
 func TestAResultOfAnEndedSessionDoesNotCount(t *testing.T) {

@@ -19,7 +19,7 @@ func readServices(
 	ctx = client.WithRequireLeader(ctx)
 	now, err := c.Get(ctx, prefix, client.WithPrefix(), client.WithCountOnly())
 	if isDenied(err) {
-		return nil, fmt.Errorf("%w: with etcd, give a prefix that the user may read, such as web/", err)
+		return nil, fmt.Errorf("%w: with etcd, name a prefix that you may read, like web/", err)
 	} else if err != nil {
 		return nil, explainAccess(err, "read", prefix)
 	}
