@@ -15,5 +15,6 @@ func TestOnlyTheKeysOfWorkersAndTheMarkDeclareAQueue(t *testing.T) {
 		queues := Queues{}
 		queues.Note(key, 0)
 		require.Equal(t, want, queues.RoleOf("q/"+id, "", 0), key)
+		require.Equal(t, want, queues.RoleOf("q"+AsideInfix+id, "", 0), key)
 	}
 }
