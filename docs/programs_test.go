@@ -21,7 +21,7 @@ func TestCommandsOfTheLanguagesGuide(t *testing.T) {
 	runBlocks(t, blocks, runningServer, "")
 }
 
-// The Python and the JavaScript program need libraries, which test/e2e/clients/run.sh installs.
+// The Python and the JavaScript program need libraries, which compat/libraries/run.sh installs.
 // It names the interpreter in CAIRN_PYTHON, and the folder of npm in CAIRN_NODE_MODULES.
 func TestProgramsOfASecureCluster(t *testing.T) {
 	t.Parallel()
@@ -55,7 +55,7 @@ func TestProgramsOfASecureCluster(t *testing.T) {
 	for program, library := range map[string]string{"shop.py": python, "shop.js": modules} {
 		if library == "" {
 			page.take("sh", program, true)
-			t.Logf("%s runs only in test/e2e/clients/run.sh", program)
+			t.Logf("%s runs only in compat/libraries/run.sh", program)
 			continue
 		}
 		page.run(program)

@@ -1,71 +1,59 @@
 """Connects to a secure cluster, and uses a transaction, a lock and a watch.
 
-    python3 shop.py FOLDER ENDPOINTS
+python3 shop.py FOLDER ENDPOINTS
 """
+
+import asyncio
 import sys
+from pathlib import Path
 from urllib.parse import urlparse
 
-import etcd3
+from etcd3aio import Etcd3Client
+from etcd3aio.kv import KVService
 
 
-def connect(folder: str, endpoints: list[str]) -> etcd3.Etcd3Client:
-    """A client of this library knows one member. So take the first one that responds."""
-    for url in map(urlparse, endpoints):
-        c = etcd3.client(
-            host=url.hostname, port=url.port, timeout=20,
-            ca_cert=f"{folder}/ca.crt",
-            cert_cert=f"{folder}/client.crt",
-            cert_key=f"{folder}/client.key",
-            # Keepalive notices a machine that hangs.
-            grpc_options=[("grpc.keepalive_time_ms", 10000), ("grpc.keepalive_timeout_ms", 3000)])
+async def create(kv: KVService, key: str, value: str, lease: int = 0) -> int:
+    """Writes the key only if it does not exist. Returns the revision of that write, or 0."""
+    txn = await kv.txn(
+        [kv.txn_compare_create_revision(key, 0)], [kv.txn_op_put(key, value, lease=lease)]
+    )
+    return int(txn.header.revision) if txn.succeeded else 0
+
+
+async def main(folder: Path, endpoints: list[str]) -> None:
+    async with Etcd3Client(
+        [urlparse(url).netloc for url in endpoints],  # the library takes IPv4 addresses
+        ca_cert=(folder / "ca.crt").read_bytes(),
+        cert_chain=(folder / "client.crt").read_bytes(),
+        cert_key=(folder / "client.key").read_bytes(),
+        tls_server_name="localhost",  # "cairn cluster new" gives this name to each member
+    ) as c:
+        assert c.kv and c.lease and c.watch  # they exist while the client is connected
+
+        # A transaction.
+        print("created:", "true" if await create(c.kv, "app/stock", "10") else "false")
+
+        # A lock: a key with a lease. Its revision is the fencing token.
+        lock, lease = "app/locks/python", (await c.lease.grant(30)).ID
         try:
-            c.get("app/stock")
-            return c
-        except etcd3.exceptions.Etcd3Exception:
-            c.close()
-    sys.exit("no member responds")
+            async with c.lease.keep_alive_context(lease, 30):
+                while not (token := await create(c.kv, lock, "", lease)):
+                    await asyncio.sleep(0.2)
+                # The server refuses this write if the program has lost the lock.
+                write = await c.kv.txn(
+                    [c.kv.txn_compare_create_revision(lock, token)],
+                    [c.kv.txn_op_put("app/report", "done")],
+                )
+                if not write.succeeded:
+                    sys.exit("the lock is lost")
+        finally:
+            await c.lease.revoke(lease)  # deletes the key, and so releases the lock
+
+        # A watch: it gets every change since a revision.
+        async for changes in c.watch.watch("app/report", start_revision=token):
+            for change in changes.events:
+                print(change.kv.key.decode(), "is now", change.kv.value.decode())
+                return
 
 
-def lock(c: etcd3.Etcd3Client, key: str) -> tuple[etcd3.Lease, int]:
-    """Waits until it can create the key. Returns its lease, and the fencing token."""
-    while True:
-        lease = c.lease(30)
-        created, responses = c.transaction(
-            compare=[c.transactions.create(key) == 0],
-            success=[c.transactions.put(key, "", lease), c.transactions.get(key)],
-            failure=[c.transactions.get(key)])
-        _, meta = responses[-1][0]
-        if created:
-            return lease, meta.create_revision
-        lease.revoke()
-        c.watch_once(key, start_revision=meta.mod_revision + 1)
-
-
-c = connect(sys.argv[1], sys.argv[2].split(","))
-
-# A transaction: write the key only if it does not exist.
-created, _ = c.transaction(
-    compare=[c.transactions.create("app/stock") == 0],
-    success=[c.transactions.put("app/stock", "10")],
-    failure=[])
-print("created:", str(created).lower())
-
-# A watch: it gets every change from now on.
-changes, stop = c.watch("app/report")
-
-# A lock. For longer work, call lease.refresh() every 10 seconds.
-lease, token = lock(c, "app/locks/python")
-try:
-    # The server refuses this write if the program has lost the lock.
-    written, _ = c.transaction(
-        compare=[c.transactions.create("app/locks/python") == token],
-        success=[c.transactions.put("app/report", "done")],
-        failure=[])
-    if not written:
-        sys.exit("the lock is lost")
-finally:
-    lease.revoke()  # deletes the key, and so releases the lock
-
-change = next(changes)
-print(change.key.decode(), "is now", change.value.decode())
-stop()
+asyncio.run(main(Path(sys.argv[1]), sys.argv[2].split(",")))

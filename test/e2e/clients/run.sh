@@ -49,7 +49,8 @@ if [ -d "$work/etcd3/node_modules/etcd3" ]; then
 fi
 npm_package node-etcd 7.0.0 node_etcd.js
 
-# The programs of docs/guide/languages.md, as they stand there but for the port. They print a change and wait for more.
+# Two programs of docs/guide/languages.md, as they stand there but for the port. They print a change and wait for more.
+# compat/libraries runs the others.
 page() { # program, folder to run in, command...
 	local program=$1 dir=$2
 	shift 2
@@ -66,15 +67,8 @@ page() { # program, folder to run in, command...
 	echo "$program ok"
 	ran=$((ran + 1))
 }
-if "$python" -c "import etcd3" 2>/dev/null; then
-	page hello.py "$work" "$python"
-fi
 if [ -d "$work/etcd3/node_modules/etcd3" ]; then
 	page hello.js "$work/etcd3" node
-fi
-if "$python" -c "import etcd3" 2>/dev/null && [ -d "$work/etcd3/node_modules/etcd3" ]; then
-	CAIRN_BIN=$binary CAIRN_PYTHON=$python CAIRN_NODE_MODULES=$work/etcd3/node_modules \
-		go test -count 1 -tags e2e ../../../docs -run ProgramsOfASecureCluster || fail "the programs of examples/shop"
 fi
 if command -v java >/dev/null || need default-jdk-headless; then
 	page Hello.java "$work" java
