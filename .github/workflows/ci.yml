@@ -59,6 +59,10 @@ jobs:
         uses: stCarolas/setup-maven@v5
         with:
           maven-version: 3.10.3
+      - if: matrix.job != 'change'
+        run: |
+          rustup toolchain install 1.100 --profile minimal --component clippy,rustfmt
+          rustup default 1.100
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
