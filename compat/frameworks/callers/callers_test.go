@@ -38,7 +38,9 @@ type caller struct {
 }
 
 var callers = []caller{
-	{"gRPC", "--service web --health grpc://", "grpc", startResolver},
+	{"gRPC", "--service web --health grpc:// --meta zone=b", "grpc", startResolver},
+	{"Kratos", "--service web --layout kratos --meta version=v2", "grpc", startKratos},
+	{"Kitex", "--service web --layout kitex --meta weight=20 --meta zone=b", "http", startKitex},
 	{"go-zero", "--service web.rpc --layout go-zero", "http", startGoZero},
 	{"Traefik", "--service web --layout traefik --health /", "http", startTraefik},
 	{"CoreDNS", "--service web.example.local --layout coredns", "http", startCoreDNS},
