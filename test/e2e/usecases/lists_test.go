@@ -30,14 +30,16 @@ func TestAScriptGetsFromAQueueWhatItGetsFromAPipe(t *testing.T) {
 		"xargs -d":     {`printf "it's\n-n\n"`, lines, `xargs -d '\n' printf '<%s>'`},
 		"find":         {`find files -name '*.txt' | sort`, lines, `xargs -d '\n' cat`},
 		"echo":         {`echo one`, `"$0" queue add mails`, loop},
-		"find -print0": {`find files -type f -print0 | sort -z`,
-			`xargs -0 -r -n 1 "$0" queue add mails --`, `xargs -0 cat`},
+		"arguments":    {`seq 3`, `xargs -n 1 "$0" queue add mails`, loop},
+		"find -print0": {`find files -name 'line*' -print0`,
+			`xargs -0 -r -n 1 "$0" queue add mails --`, `cat "$(tr -d '\0')"`},
 		"find -print0, one task": {`find files -type f -print0 | sort -z`, `"$0" queue add mails`,
 			`xargs -0 cat`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := sceneWithFiles(t)
-			require.NoError(t, os.WriteFile(filepath.Join(s.dir, "job.sh"), []byte(way.script), 0o600))
+			job := filepath.Join(s.dir, "job.sh")
+			require.NoError(t, os.WriteFile(job, []byte(way.script), 0o600))
 			s.succeeds(fmt.Sprintf(`%[1]s | sh job.sh >direct && %[1]s | %[2]s`, way.list, way.add))
 			s.bystander("queue", "work", "mails", "--ttl", bystanderSeconds, "--", "sh", "-c",
 				"sh job.sh >>queued")
@@ -77,6 +79,6 @@ func TestARefusedListNamesAWayThatWorks(t *testing.T) {
 	require.Empty(t, s.tasksLeft())
 	s.succeeds(names + " | " + xargs)
 	s.succeeds(oldMac + " | " + tr + ` | "$0" queue add mails --lines`)
-	require.ElementsMatch(t, []string{"files/a b.txt", "files/it's.txt", "files/line\nfeed", "a", "b"},
-		s.tasksLeft())
+	want := []string{"files/a b.txt", "files/it's.txt", "files/line\nfeed", "a", "b"}
+	require.ElementsMatch(t, want, s.tasksLeft())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +22,8 @@ func addCommand(a *frame.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add NAME [TASK]",
 		Short: "Adds a task",
-		Long: `Adds a task to a queue. Without TASK, all of the standard input is one task.
+		Long: `Adds a task to a queue. TASK gets a line feed at its end, as with echo. Without TASK,
+all of the standard input is one task, byte for byte.
 
 With --lines, each line of the standard input is a task, unless it is blank. The task ends
 with a line feed, and has up to 1 MB. If the command stops halfway, it says which lines
@@ -56,7 +58,8 @@ it has added.`,
 
 func taskOf(args []string, input io.Reader) (string, error) {
 	if len(args) > 0 {
-		return args[0], nil
+		// Without a line feed, the shell's read fails, and a script would skip the task.
+		return strings.TrimSuffix(args[0], "\n") + "\n", nil
 	}
 	task, err := io.ReadAll(io.LimitReader(input, largestTask+1))
 	switch {

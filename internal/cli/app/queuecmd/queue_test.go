@@ -42,7 +42,20 @@ func TestASlashAtTheEndNamesTheSameQueue(t *testing.T) {
 	m.Run(128, "", "queue add / task")
 
 	take := startWorker(t, queue.Queue{Client: m.Client, Name: "mails/"})
-	require.Equal(t, []string{"first", "second\n"}, []string{take().Value, take().Value})
+	require.Equal(t, []string{"first\n", "second\n"}, []string{take().Value, take().Value})
+}
+
+// Without its line feed, a script with "while read" would skip the task, and exit with 0.
+func TestAnArgumentIsALineAndTheInputStaysAsItIs(t *testing.T) {
+	m := clitest.Start(t, addQueueCommand)
+	m.OK("queue add mails anna")
+	m.Run(0, "bob", "queue add mails")
+	take := startWorker(t, queue.Queue{Client: m.Client, Name: "mails"})
+	require.Equal(t, []string{"anna\n", "bob"}, []string{take().Value, take().Value})
+
+	task, err := taskOf([]string{"carl\n"}, nil)
+	require.NoError(t, err)
+	require.Equal(t, "carl\n", task, "it gets no empty line")
 }
 
 func TestAWorkerAdoptsTheKeysOfANameWithASlash(t *testing.T) {
