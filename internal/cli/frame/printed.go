@@ -103,11 +103,20 @@ func (s *Session) commandLine(name string, args []string, flags string) string {
 	return words.LocalShell.Line(line + quoted + flags)
 }
 
-// GrantCommand returns the command with which root lets a role use a prefix. It has no flags of
-// this user, who may not run it.
-func (s *Session) GrantCommand(prefix string) string {
-	return s.commandLine("role grant-permission ROLE readwrite", []string{prefix},
-		" --prefix"+s.addressFlags)
+// GrantCommand returns the commands with which root lets a role use some keys and folders. Only a
+// name that ends with a slash is a prefix, so "web" does not open web-admin/. The commands have no
+// flags of this user, who may not run them.
+func (s *Session) GrantCommand(names ...string) string {
+	var commands []string
+	for _, name := range names {
+		flags := s.addressFlags
+		if strings.HasSuffix(name, "/") {
+			flags = " --prefix" + flags
+		}
+		commands = append(commands,
+			s.commandLine("role grant-permission ROLE readwrite", []string{name}, flags))
+	}
+	return strings.Join(commands, "; ")
 }
 
 // advisedCommand matches the whole commands that fixed messages advise, between their quotes.

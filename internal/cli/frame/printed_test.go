@@ -54,8 +54,9 @@ Error: see "cairn member list FLAGS"`, " FLAGS", c.want), got, "%+v", c)
 
 func TestACommandForRootHasNoFlagsOfTheUser(t *testing.T) {
 	got := printedBy("", "--endpoints dev:1 --user ann:a",
-		func(s *Session) error { return errors.New(s.GrantCommand("a")) })
-	require.Equal(t, "Error: cairn role grant-permission ROLE readwrite a --prefix "+
+		func(s *Session) error { return errors.New(s.GrantCommand("a/", "a.last-run")) })
+	require.Equal(t, "Error: cairn role grant-permission ROLE readwrite a/ --prefix "+
+		"--endpoints dev:1; cairn role grant-permission ROLE readwrite a.last-run "+
 		"--endpoints dev:1", got)
 }
 

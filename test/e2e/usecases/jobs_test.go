@@ -32,7 +32,11 @@ func (s *scene) runPrinted(message string, replacements ...string) string {
 	at := strings.LastIndex(message, ": cairn ")
 	require.Positive(s.t, at, message)
 	line := strings.NewReplacer(replacements...).Replace(message[at+len(": cairn "):])
-	return s.output(strings.Fields(line)...)
+	var printed strings.Builder
+	for command := range strings.SplitSeq(line, "; cairn ") {
+		printed.WriteString(s.output(strings.Fields(command)...))
+	}
+	return printed.String()
 }
 
 func onceLine(name string, more ...string) []string {
@@ -271,6 +275,9 @@ func TestJobsOfAUserWithAPrefix(t *testing.T) {
 	work := []string{"queue", "work", "mails", "--user=ann:a", "--attempts=1", "--", "false"}
 	for _, refused := range [][]string{job, work} {
 		s.runPrinted(s.fails(1, refused...), "ROLE", "team --user=root:r")
+	}
+	for _, neighbour := range []string{"job-admin/key", "mails2/key"} {
+		require.Contains(t, s.fails(1, "get", neighbour, "--user=ann:a"), "permission denied")
 	}
 	require.Equal(t, "ran\n", s.output(job...))
 	require.Regexp(t, "(?m)^job .* ok$", s.output("locks", "job", "--user=ann:a"))

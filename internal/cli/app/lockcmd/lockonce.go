@@ -57,7 +57,8 @@ func lockOncePerPeriod(
 			a.Command("locks", []string{r.name}, ""))
 	}
 	if errors.Is(err, lastrun.ErrNoAccess) {
-		return fmt.Errorf("%w. Root can allow both: %s", err, a.GrantCommand(r.name))
+		return fmt.Errorf("%w. Root can allow both: %s", err,
+			a.GrantCommand(r.name+"/", r.name+jobrecord.Suffix))
 	}
 	return err
 }

@@ -46,7 +46,8 @@ func withQueue(a *frame.Session, cmd *cobra.Command, formats frame.Formats, name
 			a.Command("doctor", nil, ""))
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
 		return fmt.Errorf("%w: the queue has keys below %[2]s/, %[2]s.taken/ and %[2]s.failed/. "+
-			"Root can allow them: %s", err, words.Shown(name), a.GrantCommand(name))
+			"Root can allow them: %s", err, words.Shown(name),
+			a.GrantCommand(name+"/", name+keylayout.ClaimInfix, name+keylayout.AsideInfix))
 	}
 	return err
 }
