@@ -19,12 +19,33 @@ var (
 	// wrappers start their programs with this package. Another command could pass a login on.
 	wrappers   = []string{"run", "lock", "queue", "render"}
 	loginFlags = []string{"--user", "--password", "--auth-jwt-token"}
+	// connectionFlags each take a value.
+	connectionFlags = []string{"--endpoints", "--cacert", "--cert", "--key", "--dial-timeout",
+		"--command-timeout"}
 )
 
 func isWrapper(args []string) bool {
 	name := strings.TrimSuffix(filepath.Base(args[0]), ".exe")
 	isCairn := slices.Contains(programNames, name) || name == filepath.Base(os.Args[0])
-	return isCairn && len(args) > 1 && slices.Contains(wrappers, args[1])
+	return isCairn && slices.Contains(wrappers, subcommandOf(args[1:]))
+}
+
+// subcommandOf skips the flags before it, as in "cairn --endpoints E lock". It returns "" behind a
+// flag of which it does not know whether the next word is its value.
+func subcommandOf(args []string) string {
+	for len(args) > 0 {
+		switch arg := args[0]; {
+		case !strings.HasPrefix(arg, "-"):
+			return arg
+		case strings.Contains(arg, "="):
+			args = args[1:]
+		case slices.Contains(connectionFlags, arg) && len(args) > 1:
+			args = args[2:]
+		default:
+			return ""
+		}
+	}
+	return ""
 }
 
 // hasLoginFlag reports whether a command names its own user. It would refuse a variable beside it.

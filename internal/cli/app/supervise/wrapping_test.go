@@ -17,6 +17,10 @@ func TestWhoGetsTheLogin(t *testing.T) {
 		{"cairn lock job ./job", "", lent},
 		{"cairn watch key -- ./job", "", ""},
 		{"cairn", "", ""},
+		{"cairn --endpoints a:1 --cacert=ca.crt lock job ./job", "", lent},
+		{"cairn --cert run watch key -- ./job", "", ""},
+		{"cairn --debug watch run -- ./job", "", ""},
+		{"cairn --endpoints", "", ""},
 		{"cairn run --user=bob:b --env p -- ./server", "", ""},
 		// "lock" passes on a login of its own, as etcdctl does.
 		{"./job", login, login},
