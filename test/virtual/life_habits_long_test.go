@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/client/queue"
 	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/wire/changemark"
+	"github.com/cairn-kv/cairn/internal/wire/retry"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -35,6 +36,7 @@ var habits = []habit{
 	{"heartbeats", 10 * time.Second, putHeartbeat},
 	{"a queue", time.Minute, useQueue},
 	{"tasks with two attempts", 5 * time.Minute, attemptTaskTwice},
+	{"a queue at its quota", 5 * time.Minute, emptyFullQueue},
 	{"jobs with etcd's client", 20 * time.Second, runEtcdJob},
 	{"jobs with cairn's client", 2 * time.Minute, runCairnJob},
 	{"services of v2", time.Minute, registerInV2},
@@ -94,6 +96,33 @@ func attemptTaskTwice(ctx context.Context, l *life, n int) error {
 		}
 	}
 	return nil
+}
+
+// emptyFullQueue adds tasks until a quota refuses one. Its worker then needs room for the claims.
+func emptyFullQueue(ctx context.Context, l *life, n int) error {
+	const maxKeys = 3
+	q := queue.Queue{Client: l.cairn, Name: "full"}
+	target := client.LimitTarget{Kind: client.LimitPrefix, Name: []byte(q.Name)}
+	err := l.cairn.LimitSet(ctx, client.Limit{LimitTarget: target, MaxKeys: maxKeys})
+	for i := 0; err == nil && i <= maxKeys; i++ {
+		err = q.Add(ctx, fmt.Sprint(n))
+	}
+	if !retry.IsQuotaExceeded(err) {
+		return errors.Join(errors.New("the quota has refused no task"), err)
+	}
+	for task, err := range q.Tasks(ctx) {
+		if err == nil {
+			err = task.Done(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		left, err := l.cairn.Get(ctx, q.Name+"/", client.WithPrefix(), client.WithCountOnly())
+		if err != nil || left.Count == 0 {
+			return err
+		}
+	}
+	return ctx.Err()
 }
 
 // runEtcdJob connects, renews a lease, works under a lock and ends. Each second job leaves its
