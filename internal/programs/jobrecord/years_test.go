@@ -180,6 +180,16 @@ func TestALongRunOfACrontabLineMakesNoRunOverdue(t *testing.T) {
 	require.Equal(t, 2*time.Second, s.Early(&r, at(t, "05T13:59:58Z")))
 }
 
+// The alert for a run that hangs must not end by itself.
+func TestAJobThatStillRunsIsNeverRetired(t *testing.T) {
+	r := scheduleIn(t, "0 * * * *", "UTC").Start(nil, "web-1", "job/1", at(t, "05T10:00:01Z"))
+	late := r.OverdueAt().Add(2 * missedTime)
+	r.Result = Running
+	require.False(t, r.IsRetired(late))
+	r.Result = Unknown
+	require.True(t, r.IsRetired(late))
+}
+
 func TestWhatIsNoSchedule(t *testing.T) {
 	for text, want := range map[string]string{"1d": "24h for a day", "0": "below 1s", "": "quotes",
 		"0 3 * *": "no crontab line", "0 3 * * * root": "no crontab line",

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -171,6 +172,26 @@ func TestTheRecordsOfWorkersHaveRoomFromLevel5On(t *testing.T) {
 		"quota")
 	require.NoError(t, txn(claim, opPut("q.taken/attempts/"+id, "1")))
 	require.ErrorContains(t, l.put("q/1800000000000000001", ""), "quota")
+}
+
+func TestTheRoomOfWorkersIsOnlyForThemAndHasAnEnd(t *testing.T) {
+	l := newLimited(t)
+	require.NoError(t, l.do(wire.KindRange, RaiseLevel(history.Upgraded)))
+	require.NoError(t, l.quota("q", 1, 0))
+	require.NoError(t, l.put("q/setting", ""))
+	put := func(folder string, from, count int) error {
+		var request pb.TxnRequest
+		for n := range count {
+			key := fmt.Sprintf("%s%019d", folder, from+n)
+			request.Success = append(request.Success, opPut(key, ""))
+		}
+		return l.v3(wire.KindTxn, &request)
+	}
+	require.ErrorContains(t, put("q/", 0, 1), "quota", "a producer sends a transaction, too")
+	for n := 0; n < limits.WorkerKeys; n += 100 {
+		require.NoError(t, put("q.taken/", n, 100))
+	}
+	require.ErrorContains(t, put("q.taken/", limits.WorkerKeys, 1), "quota")
 }
 
 func TestOnlyAdministratorsSetLimits(t *testing.T) {

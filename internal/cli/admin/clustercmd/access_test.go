@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -41,6 +42,32 @@ func TestReadIsRefusedOnlyWhereAPrefixWouldWrite(t *testing.T) {
 		s := clusterSetup{prefixes: pair[:1], readPrefixes: pair[1:]}
 		require.Equal(t, refused, s.checkAccesses() != nil, pair)
 	}
+}
+
+// oneRole is a cluster with a user whose role has one permission.
+type oneRole struct {
+	client.Auth
+	permission *authpb.Permission
+}
+
+func (r oneRole) RoleGet(context.Context, string) (*client.AuthRoleGetResponse, error) {
+	return &client.AuthRoleGetResponse{Perm: []*authpb.Permission{r.permission}}, nil
+}
+
+func (oneRole) UserGet(context.Context, string) (*client.AuthUserGetResponse, error) {
+	return &client.AuthUserGetResponse{}, nil
+}
+
+// A role has one permission for each range, so --read would replace the right to write.
+func TestAnAdditionTakesNoRightAway(t *testing.T) {
+	s, _ := threeFolders(t)
+	s.readPrefixes = []string{"web"}
+	has := &authpb.Permission{PermType: client.PermRead, Key: []byte("web/"),
+		RangeEnd: []byte("web0")}
+	require.NoError(t, s.checkAddition(t.Context(), oneRole{permission: has}, "web", "client-web"))
+	has.PermType = client.PermReadWrite
+	require.ErrorContains(t, s.checkAddition(t.Context(), oneRole{permission: has}, "web",
+		"client-web"), "takes no right away")
 }
 
 func TestRenewGivesEachClientVariablesThatAllReadersTake(t *testing.T) {
