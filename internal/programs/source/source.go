@@ -39,6 +39,8 @@ type Source struct {
 	// Examine returns the Effect and the Refusal of settings that have only Stamp and Keys yet.
 	// It is nil for a reader that starts no program.
 	Examine func(*rollout.Settings) (effect string, refusal error)
+	// LeftOut, if set, names the keys that Follow leaves out only for their form.
+	LeftOut *keylayout.FormNotes
 }
 
 // Reading has the newest settings, and what a later reading is compared with.
@@ -107,7 +109,12 @@ func (s Source) Follow(
 	return func(yield func(Reading, error) bool) {
 		queues := declared.NewJudge(c, s.Prefixes...)
 		cfg := follow.Config{MaxKeys: maxKeys, MaxBytes: maxBytes,
-			Skip: func(kv *mvccpb.KeyValue) bool { return queues.IsTask(ctx, kv) || hasRole(kv) }}
+			Skip: func(kv *mvccpb.KeyValue) bool {
+				if s.LeftOut != nil {
+					s.LeftOut.Note(string(kv.Key), kv.Value, kv.Lease)
+				}
+				return queues.IsTask(ctx, kv) || hasRole(kv)
+			}}
 		for _, prefix := range s.Prefixes {
 			if r := follow.Prefix(prefix); !slices.Contains(cfg.Ranges, r) {
 				cfg.Ranges = append(cfg.Ranges, r)

@@ -41,3 +41,19 @@ func TestAQueueBelowAPrefixCountsForNoLimit(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, recalled.Keys[0], 1)
 }
+
+func TestAKeyThatItsFormLeavesOutIsNamed(t *testing.T) {
+	server := fakekv.Start(t)
+	c, err := client.New(client.Config{Endpoints: []string{server.Addr}})
+	require.NoError(t, err)
+	defer func() { _ = c.Close() }()
+	server.Set("shop/size=1")
+	server.Set(`shop/db:5432={"addr": "db:5432"}`)
+
+	var said string
+	notes := &keylayout.FormNotes{Say: func(text string) { said += text }}
+	reading, err := Source{Prefixes: []string{"shop/"}, LeftOut: notes}.Read(t.Context(), c)
+	require.NoError(t, err)
+	require.Len(t, reading.Settings.Keys[0], 1)
+	require.Contains(t, said, `"shop/db:5432" is left out`)
+}

@@ -92,12 +92,13 @@ func (o *options) releaseFolders() {
 func (o *options) readOnce(
 	ctx context.Context, a *frame.Session, c *client.Client,
 ) (source.Reading, error) {
-	newest, err := o.source().Read(ctx, c)
+	s := o.sourceFor(a)
+	newest, err := s.Read(ctx, c)
 	if err != nil || newest.Settings.Refusal != nil || o.refuseLoss(ctx, a, c, newest) == nil {
 		return newest, err
 	}
 	// Another copy of the program may have written newer keys, before this one had the folder.
-	if newest, err = o.source().Read(ctx, c); err != nil || newest.Settings.Refusal != nil {
+	if newest, err = s.Read(ctx, c); err != nil || newest.Settings.Refusal != nil {
 		return newest, err
 	}
 	return newest, o.refuseLoss(ctx, a, c, newest)

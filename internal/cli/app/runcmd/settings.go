@@ -7,6 +7,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/source"
 )
@@ -25,6 +26,14 @@ func (o *options) source() source.Source {
 	for _, folder := range o.folders {
 		s.Prefixes = append(s.Prefixes, folder.Prefix)
 	}
+	return s
+}
+
+// sourceFor returns a source that tells the user which keys it leaves out for their form.
+func (o *options) sourceFor(a *frame.Session) source.Source {
+	s := o.source()
+	s.LeftOut = &keylayout.FormNotes{
+		Say: func(text string) { a.Note("%s run: %s", a.ProgramName(), text) }}
 	return s
 }
 

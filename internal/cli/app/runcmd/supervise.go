@@ -81,7 +81,7 @@ func (o *options) recordFailedStart(a *frame.Session, cmd *cobra.Command, cause 
 }
 
 func (o *options) instance(a *frame.Session, cluster client.Config) service.Config {
-	cfg := service.Config{Source: o.source(), Follows: o.watch, CallTimeout: a.Timeout(),
+	cfg := service.Config{Source: o.sourceFor(a), Follows: o.watch, CallTimeout: a.Timeout(),
 		ConnectTimeout: a.DialTimeout()}
 	cfg.Connect = func(ctx context.Context) (*client.Client, error) {
 		cluster.Context = ctx
