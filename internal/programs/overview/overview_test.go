@@ -168,6 +168,24 @@ func TestAHaltedRollout(t *testing.T) {
 	require.Equal(t, []ProblemKind{RolloutHalted}, kindsOf(reportOf(state)))
 }
 
+func TestAnInstanceInItsTurnIsAwaited(t *testing.T) {
+	state := roster.State{ID: "x", Stable: 9, Target: 9,
+		Turn: &roster.Turn{Number: 10, Holders: []string{"p"}}}
+	a := roster.Record{Process: "p", Phase: roster.Serving, Ready: true, Rollout: "x",
+		Runs: stamp(9, "new"), Wants: stamp(9, "new")}
+	progress := func() Progress {
+		r := reportOf(Key{Name: roster.StateKey("web"), Value: state.Encode(), Modified: 10},
+			recordKey("a:1", a, 11), aliveKey("a:1"), listedKey("a:1", 11))
+		return r.Services[0].Progress(Goal{Newest: map[string]*roster.Stamp{"app/": a.Wants},
+			At: follow.Position{Revision: 11}})
+	}
+	require.False(t, progress().Reached)
+	require.Zero(t, progress().Serving)
+	require.Equal(t, Trying, progress().Awaited.Step)
+	a.Turn = 10
+	require.True(t, progress().Reached)
+}
+
 func jobKey(name string, last *jobrecord.Record, age time.Duration, result string) Key {
 	r := jobrecord.Next(last, "vm", name+"/a", noon.Add(-age), time.Hour)
 	if result != "" {

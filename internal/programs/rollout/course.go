@@ -113,8 +113,8 @@ func (in *Instance) followState() bool {
 	switch {
 	case !hasStable, wanted == nil:
 		return false
-	case loss != nil && (wanted.Stamp.Change > k.latest.Stamp.Change ||
-		!wanted.Stamp.Same(k.latest.Stamp)):
+	case loss != nil &&
+		(wanted.Stamp.IsAfter(k.latest.Stamp.Revision) || !wanted.Stamp.Same(k.latest.Stamp)):
 		return false // the change that it has not seen yet may end the loss
 	}
 

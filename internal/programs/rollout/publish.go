@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"strings"
 	"time"
@@ -171,9 +172,9 @@ func (in *Instance) nextState(recordIsStored bool) (next roster.State, ok bool) 
 	case r.Stored.Unreadable != nil:
 		return r.Stored.State, true
 	case r.Stored.ID == "":
-		return roster.Founded(in.cfg.Process, r.At), true
+		return roster.Founded(in.author(), r.At), true
 	case in.stateIsFromBackup():
-		return roster.AfterRestore(in.cfg.Process, r.At), true
+		return roster.AfterRestore(in.author(), r.At), true
 	case in.phase == roster.Pending || !in.store.hasRecord:
 		if !in.course.current {
 			return next, false
@@ -190,6 +191,9 @@ func (in *Instance) nextState(recordIsStored bool) (next roster.State, ok bool) 
 	}
 	return r.Stored.State, true
 }
+
+// author differs for each write: a cluster that is emptied twice has the same revisions again.
+func (in *Instance) author() string { return fmt.Sprint(in.cfg.Process, ".", in.store.serial) }
 
 // awaitsRoster reports whether the roster still lacks what has overtaken the last write.
 func (in *Instance) awaitsRoster() bool {

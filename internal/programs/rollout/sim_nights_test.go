@@ -614,8 +614,7 @@ func TestTheLocalCopyHasOnlyStableSettings(t *testing.T) {
 		n, before := w.nodes[0], w.nodes[0].value
 		value := w.put(shared, good)
 		require.True(t, w.runUntil(time.Minute, func() bool {
-			return n.serves() &&
-				n.value == value
+			return n.serves() && n.value == value
 		}))
 		require.Equal(t, before, n.disk.Settings.Effect)
 		w.reachesAll()
@@ -663,6 +662,65 @@ func TestNobodyRestartsBesideARecordThatCannotBeRead(t *testing.T) {
 	w.run(time.Minute)
 	w.reachesAll()
 	w.check(t)
+}
+
+func TestAClusterThatIsEmptiedTwiceGetsTwoStates(t *testing.T) {
+	w := serving(0, 1)
+	ids := map[string]bool{}
+	for range 2 {
+		w.restore(emptyData(), false)
+		w.put(shared, good)
+		require.True(t, w.runUntil(time.Minute, func() bool { return w.roster().Stored.ID != "" }))
+		ids[w.roster().Stored.ID] = true
+	}
+	require.Len(t, ids, 2)
+	w.check(t)
+}
+
+// etcd cannot tell that deletion from a restore, so a person has to.
+func TestADeletionThatEtcdHasCompactedHalts(t *testing.T) {
+	w := serving(0, 0, func(w *world) { w.isEtcd = true })
+	n := w.add("own/")
+	w.put("own/", good)
+	w.run(settleTime)
+	n.crash(time.Second)
+	w.write("own/", "")
+	w.put("other/", good)
+	w.compacted = w.revision
+	w.runUntil(time.Minute, func() bool { return n.in != nil })
+	n.readAt = 0 // its session lists the keys again
+	w.run(time.Minute)
+	w.hasHalted("shows no deletion")
+	w.retriesIfHalted()
+	w.check(t)
+}
+
+// It may refuse the change, or have other keys with it.
+func TestNobodyRestartsBeforeEachInstanceHasSeenTheChange(t *testing.T) {
+	w := serving(0, 2)
+	deaf := w.roster().Entries[0].Record
+	deaf.Process, deaf.Phase = "deaf", roster.Unhealthy
+	key := roster.Prefix(service) + "10.9.9.9:80"
+	w.revision++
+	w.putKey(key, deaf.Encode(), time.Minute)
+	w.putKey(key+roster.AliveSuffix, "", time.Minute)
+	w.costs(0, "a change", func() {
+		w.put(shared, good)
+		w.run(30 * time.Second)
+	})
+	w.check(t)
+}
+
+func TestAChangeAfterACrashOfAllInstancesNeedsAProof(t *testing.T) {
+	eachSeed(t, 3, func(w *world) {
+		for _, n := range w.nodes {
+			n.crash(time.Minute)
+		}
+		w.run(settleTime)
+		w.put(shared, exits)
+		w.run(2 * time.Minute)
+		w.allServe()
+	})
 }
 
 // The outage begins when the instance has its turn, and is still listed.

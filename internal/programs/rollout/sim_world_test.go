@@ -109,8 +109,8 @@ func emptyData() data {
 }
 
 func (w *world) note(format string, args ...any) {
-	w.log = append(w.log, fmt.Sprintf("%7.1f ", w.now.Sub(epoch).Seconds())+fmt.Sprintf(format,
-		args...))
+	text := fmt.Sprintf(format, args...)
+	w.log = append(w.log, fmt.Sprintf("%7.1f %s", w.now.Sub(epoch).Seconds(), text))
 }
 
 func (w *world) backup() data {
@@ -219,8 +219,8 @@ func (w *world) keyAt(key string, revision int64) *mvccpb.KeyValue {
 func (w *world) keysAt(prefixes []string, revision int64) (all [][]*mvccpb.KeyValue) {
 	for _, prefix := range prefixes {
 		keys := []*mvccpb.KeyValue{w.keyAt(prefix, revision), w.keyAt(prefix+"value", revision)}
-		all = append(all, slices.DeleteFunc(keys,
-			func(kv *mvccpb.KeyValue) bool { return kv == nil }))
+		keys = slices.DeleteFunc(keys, func(kv *mvccpb.KeyValue) bool { return kv == nil })
+		all = append(all, keys)
 	}
 	return all
 }
@@ -340,8 +340,8 @@ func (w *world) progress(instances int) overview.Progress {
 	goal := overview.Goal{Newest: map[string]*roster.Stamp{}, At: at, Instances: instances}
 	for _, prefix := range w.service().Prefixes() {
 		one := []string{prefix}
-		goal.Newest[prefix] = source.Source{Prefixes: one}.Settings(at, 0,
-			w.keysAt(one, w.revision)).Stamp
+		keys := w.keysAt(one, w.revision)
+		goal.Newest[prefix] = source.Source{Prefixes: one}.Settings(at, 0, keys).Stamp
 	}
 	return w.service().Progress(goal)
 }
