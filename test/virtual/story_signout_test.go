@@ -88,7 +88,7 @@ func TestTheSignOutOfAJWTOutlivesARestartOfAllMembers(t *testing.T) {
 		ended.signOutAt(s.Leader())
 		for range 2 { // the first start may apply the entry again
 			for _, m := range s.Members {
-				m.Stop()
+				require.NoError(t, m.Stop())
 			}
 			for _, m := range s.Members {
 				m.Start()

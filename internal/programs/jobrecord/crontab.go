@@ -24,7 +24,7 @@ type crontab struct {
 // parseCrontab also returns the zone of a text that begins with CRON_TZ=, and else nil.
 func parseCrontab(text string) (*crontab, *time.Location, error) {
 	const likeVixieCron = cron.DowOrDom | cron.StepWildcard | cron.LenientSteps
-	parsed, err := cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
+	parsed, err := cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
 		cron.Descriptor | likeVixieCron).WithMaxSearchYears(searchYears).Parse(text)
 	if err != nil {
 		return nil, nil, err

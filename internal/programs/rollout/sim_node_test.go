@@ -54,15 +54,14 @@ type process struct {
 	leftAt    time.Time
 	renews    bool
 
-	origin       loss.Origin
-	readAt       int64 // the revision of the last settings; 0 before the list of a session
-	seenChanges  int
-	seenRoster   *roster.Roster
-	rosterAt     time.Time // the last one arrives, so that none overtakes it
-	settingsAt   time.Time
-	retrial      bool // it has begun with failed settings in a halt
-	lastValue    string
-	lastStopTime time.Time
+	origin      loss.Origin
+	readAt      int64 // the revision of the last settings; 0 before the list of a session
+	seenChanges int
+	seenRoster  *roster.Roster
+	rosterAt    time.Time // the last one arrives, so that none overtakes it
+	settingsAt  time.Time
+	retrial     bool // it has begun with failed settings in a halt
+	lastValue   string
 }
 
 type due struct {

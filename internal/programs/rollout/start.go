@@ -156,7 +156,7 @@ func (in *Instance) start() {
 func (in *Instance) tellOfChoice(last program) {
 	c, revision := &in.course, in.choice.Stamp.Change
 	switch {
-	case !c.current || in.choice != c.stable || sameEffect(in.choice, c.wanted):
+	case !c.current, c.wanted == nil, in.choice != c.stable, sameEffect(in.choice, c.wanted):
 	case last.settings == nil:
 		in.say("the newest settings are not stable, so the program starts with the last good ones, "+
 			"of revision %d", revision)

@@ -135,7 +135,7 @@ func (f *Follower) resume(ctx context.Context) error {
 	}
 	// The keys of a user with a copy of its own may be many, so it relies on the ID of the history.
 	sameHistory := f.at.History != "" && f.at.History == count.Now.History
-	if err == nil && !(sameHistory && f.cfg.ChangesOnly) {
+	if err == nil && (!sameHistory || !f.cfg.ChangesOnly) {
 		err = f.verify(ctx)
 	}
 	if err == nil {
