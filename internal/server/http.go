@@ -18,7 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/plainkv"
 	v2 "github.com/cairn-kv/cairn/internal/api/v2"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
-	"github.com/cairn-kv/cairn/internal/api/webqueue"
+	"github.com/cairn-kv/cairn/internal/api/webprograms"
 	"github.com/cairn-kv/cairn/internal/api/webundo"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/base/memory"
@@ -97,8 +97,9 @@ func (s *Server) web() (*web, error) {
 		clients.Handle(console.Path, ui)
 		clients.Handle(access.UndoPath,
 			webundo.New(s.rpc.Server, s.cfg.Console == console.ReadOnly))
-		clients.Handle(access.QueuePath,
-			webqueue.New(s.rpc.Server, s.cfg.Console == console.ReadOnly))
+		repairs := webprograms.New(s.rpc.Server, s.cfg.Console == console.ReadOnly)
+		clients.Handle(access.QueuePath, repairs)
+		clients.Handle(access.RolloutRetryPath, repairs)
 		clients.Handle(access.CertificatePath, allow.SignIn(s.rpc.Login))
 		clients.Handle(access.SignOutPath, allow.SignOut(s.host.ProposeMessage))
 		all = console.Root(all)

@@ -247,6 +247,7 @@ type GroupsRequest struct {
 	RangeEnd      []byte                 `protobuf:"bytes,2,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
 	Limit         int32                  `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`     // groups; 100 if 0, at most 500
 	Drained       bool                   `protobuf:"varint,4,opt,name=drained,proto3" json:"drained,omitempty"` // Services also looks for drained instances, among at most 1,000,000 keys
+	Report        bool                   `protobuf:"varint,5,opt,name=report,proto3" json:"report,omitempty"`   // Services also returns the states. That includes drained
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -309,11 +310,20 @@ func (x *GroupsRequest) GetDrained() bool {
 	return false
 }
 
+func (x *GroupsRequest) GetReport() bool {
+	if x != nil {
+		return x.Report
+	}
+	return false
+}
+
 type GroupsPage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Groups        []*Group               `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"` // by name
 	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`    // there may be more groups: ask for a smaller range
 	Revision      int64                  `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	Report        string                 `protobuf:"bytes,4,opt,name=report,proto3" json:"report,omitempty"` // on request: JSON as in OverviewPage, with the listing of each instance
+	Doubt         string                 `protobuf:"bytes,5,opt,name=doubt,proto3" json:"doubt,omitempty"`   // why the report may be old or cut: unhealthy or too-many
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -367,6 +377,20 @@ func (x *GroupsPage) GetRevision() int64 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *GroupsPage) GetReport() string {
+	if x != nil {
+		return x.Report
+	}
+	return ""
+}
+
+func (x *GroupsPage) GetDoubt() string {
+	if x != nil {
+		return x.Doubt
+	}
+	return ""
 }
 
 // Group is one lock, election or service.
@@ -598,17 +622,20 @@ const file_api_inspect_v1_coordination_proto_rawDesc = "" +
 	"\x05tasks\x18\a \x01(\tR\x05tasks\x12\x1e\n" +
 	"\n" +
 	"restricted\x18\b \x01(\bR\n" +
-	"restricted\"n\n" +
+	"restricted\"\x86\x01\n" +
 	"\rGroupsRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\x05R\x05limit\x12\x18\n" +
-	"\adrained\x18\x04 \x01(\bR\adrained\"m\n" +
+	"\adrained\x18\x04 \x01(\bR\adrained\x12\x16\n" +
+	"\x06report\x18\x05 \x01(\bR\x06report\"\x9b\x01\n" +
 	"\n" +
 	"GroupsPage\x12/\n" +
 	"\x06groups\x18\x01 \x03(\v2\x17.cairn.inspect.v1.GroupR\x06groups\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x03R\brevision\"\xcb\x01\n" +
+	"\brevision\x18\x03 \x01(\x03R\brevision\x12\x16\n" +
+	"\x06report\x18\x04 \x01(\tR\x06report\x12\x14\n" +
+	"\x05doubt\x18\x05 \x01(\tR\x05doubt\"\xcb\x01\n" +
 	"\x05Group\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12A\n" +
 	"\fparticipants\x18\x02 \x03(\v2\x1d.cairn.inspect.v1.ParticipantR\fparticipants\x12\x14\n" +

@@ -1,28 +1,23 @@
-// What the pages of locks and of services share: the call, and the cells of a name and of a lease.
+// What the pages of locks and of services share: the cells of a name and of a lease.
 import type { ComponentChildren } from "preact";
-import { inspect, num } from "../api.ts";
-import { type Bytes, fromBase64, range, show } from "../bytes.ts";
+import { num } from "../api.ts";
+import { type Bytes, show } from "../bytes.ts";
 import { span } from "../format.ts";
 import { Share } from "../parts/small.tsx";
 import { address, route } from "../route.ts";
 import { pt } from "../programs/texts.ts";
 import { t } from "../texts/texts.ts";
-import type { Group, GroupsPage, Participant } from "../types.ts";
+import type { Participant } from "../types.ts";
 import { hexOf } from "./live.tsx";
 
 export const every = 2000; // milliseconds
-const mostGroups = 500;
 const rowsOfGroup = 8; // unless the prefix names this group
 
-export const askGroups = (method: "locks" | "services", prefix: Bytes, signal?: AbortSignal) =>
-  inspect<GroupsPage>(method, { ...range(prefix), limit: mostGroups, drained: true }, signal);
-
-export const prefixOf = (group: Group): Bytes => `${fromBase64(group.name)}/`;
-const isOpened = (group: Group) => route.value.params.p === prefixOf(group);
+const isOpened = (name: Bytes) => route.value.params.p === `${name}/`;
 
 /** shownOf returns the rows of a group for which the page has room. */
-export const shownOf = <T,>(group: Group, rows: T[], ifOpened = rows.length): T[] =>
-  rows.slice(0, isOpened(group) ? ifOpened : rowsOfGroup);
+export const shownOf = <T,>(name: Bytes, rows: T[], ifOpened = rows.length): T[] =>
+  rows.slice(0, isOpened(name) ? ifOpened : rowsOfGroup);
 
 /** A line may end between the parts of a name. */
 export const Name = ({ name, to }: { name: Bytes; to: string }) => (
@@ -33,20 +28,19 @@ export const Name = ({ name, to }: { name: Bytes; to: string }) => (
   </a>
 );
 
-export const GroupName = ({ of }: { of: Group }) => (
-  <Name name={fromBase64(of.name)} to={address("keys", { p: prefixOf(of) })} />
-);
+export const GroupName = ({ name }: { name: Bytes }) => <Name name={name} to={address("keys", { p: `${name}/` })} />;
 
 interface RemarksProps {
-  of: Group;
+  name: Bytes;
+  ambiguous?: boolean;
   rest: number;
   columns: number;
   other: "locks" | "services";
 }
 
 /** Remarks are the last rows of a group: how many keys are not shown, and what else it may be. */
-export function Remarks({ of, rest, columns, other }: RemarksProps) {
-  const below = { p: prefixOf(of) };
+export function Remarks({ name, ambiguous, rest, columns, other }: RemarksProps) {
+  const below = { p: `${name}/` };
   const row = (content: ComponentChildren) => (
     <tr>
       <td />
@@ -55,8 +49,8 @@ export function Remarks({ of, rest, columns, other }: RemarksProps) {
   );
   return (
     <>
-      {rest > 0 && row(<a href={address(isOpened(of) ? "keys" : route.value.page, below)}>{t.others(rest)}</a>)}
-      {of.ambiguous &&
+      {rest > 0 && row(<a href={address(isOpened(name) ? "keys" : route.value.page, below)}>{t.others(rest)}</a>)}
+      {ambiguous &&
         row(
           <span class="quiet">
             {pt.fitsBoth} <a href={address(other, below)}>{pt.showAs[other]}</a>
@@ -66,14 +60,16 @@ export function Remarks({ of, rest, columns, other }: RemarksProps) {
   );
 }
 
-export const LeaseId = ({ of }: { of: Participant }) =>
+type Leased = Pick<Participant, "lease" | "ttl" | "left">;
+
+export const LeaseId = ({ of }: { of: Leased }) =>
   of.lease ? (
     <a class="mono" href={address("live/leases", { id: hexOf(of.lease) })}>
       {hexOf(of.lease)}
     </a>
   ) : null;
 
-export function TimeLeft({ of }: { of: Participant }) {
+export function TimeLeft({ of }: { of: Leased }) {
   if (!of.lease) return <td class="n quiet">{pt.withoutLease}</td>;
   const left = num(of.left) / 1000;
   const late = left < num(of.ttl) / 4;

@@ -1,20 +1,22 @@
 // Locks and elections: who holds, who waits, and who leads.
 import { Crown, Lock } from "lucide-preact";
-import { num } from "../api.ts";
-import { reveal } from "../bytes.ts";
+import { inspect, num } from "../api.ts";
+import { fromBase64, range, reveal } from "../bytes.ts";
 import { useLoad } from "../load.ts";
 import { Scroll } from "../parts/scroll.tsx";
 import { Empty, Load } from "../parts/small.tsx";
 import { pt } from "../programs/texts.ts";
+import { mostGroups } from "../programs/view.ts";
 import { address, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
-import type { Group, Participant } from "../types.ts";
-import { askGroups, every, GroupName, LeaseId, Remarks, shownOf, TimeLeft } from "./groups.tsx";
+import type { Group, GroupsPage, Participant } from "../types.ts";
+import { every, GroupName, LeaseId, Remarks, shownOf, TimeLeft } from "./groups.tsx";
 import { Below } from "./live.tsx";
 
 export function Locks() {
   const prefix = route.value.params.p ?? "";
-  const found = useLoad((signal) => askGroups("locks", prefix, signal), [prefix], every);
+  const request = { ...range(prefix), limit: mostGroups };
+  const found = useLoad((signal) => inspect<GroupsPage>("locks", request, signal), [prefix], every);
   return (
     <>
       <header class="bar">
@@ -57,13 +59,14 @@ const Table = ({ groups }: { groups: Group[] }) => (
 );
 
 function Rows({ group }: { group: Group }) {
-  const rows = shownOf(group, group.participants ?? []);
+  const name = fromBase64(group.name);
+  const rows = shownOf(name, group.participants ?? []);
   const holders = rows.filter((p) => p.state !== "WAITING").length;
   return (
     <>
       {rows.map((p, i) => (
         <tr key={p.key}>
-          <td>{i === 0 && <GroupName of={group} />}</td>
+          <td>{i === 0 && <GroupName name={name} />}</td>
           <td>
             <State of={p} place={i - holders + 1} doubt={group.ambiguous ? pt.fitsBoth : pt.partOfLock} />
           </td>
@@ -76,7 +79,13 @@ function Rows({ group }: { group: Group }) {
           <td>{p.owner ? reveal(p.owner) : null}</td>
         </tr>
       ))}
-      <Remarks of={group} rest={num(group.count) - rows.length} columns={7} other="services" />
+      <Remarks
+        name={name}
+        ambiguous={group.ambiguous}
+        rest={num(group.count) - rows.length}
+        columns={7}
+        other="services"
+      />
     </>
   );
 }

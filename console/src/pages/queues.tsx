@@ -88,7 +88,7 @@ const Counts = ({ queues, view, changed }: Props & { queues: Queue[] }) => (
 
 function QueueRow({ queue, view, changed }: Props & { queue: Queue }) {
   const name = fromText(queue.name);
-  const problems = view.report?.problems.filter((p) => p.name === queue.name) ?? [];
+  const problems = view.report?.problems?.filter((p) => p.name === queue.name) ?? [];
   const isPartial = view.partial_queues?.includes(queue.name);
   const figure = (n: number) => `${isPartial ? "≥ " : ""}${count(n)}`;
   return (

@@ -1,36 +1,23 @@
 // Services: the instances with their states, also those that have ended lately, and the marks that drain them.
-import { type CallError, num } from "../api.ts";
-import { type Bytes, fromBase64, reveal, toBase64 } from "../bytes.ts";
+import { type Bytes, fromText, reveal } from "../bytes.ts";
 import { editing, mayReadAll, mayWrite } from "../cluster.ts";
-import { deleteKey, getKey, noKey, putKey } from "../kv.ts";
 import { useLoad } from "../load.ts";
-import { ask, tell } from "../parts/dialog.tsx";
 import { Scroll } from "../parts/scroll.tsx";
-import { Empty, explain, Load } from "../parts/small.tsx";
-import { type Joined, join, type Row, recordOf, recordsOf, rowsOf } from "../programs/instances.ts";
-import { Act, historyOf, Moment, Summary, Unknown } from "../programs/parts.tsx";
-import { causeOf, pt, wordFor } from "../programs/texts.ts";
-import { askView, type Instance, type Service, type View } from "../programs/view.ts";
-import { route } from "../route.ts";
+import { Empty, Load } from "../parts/small.tsx";
+import { Halted } from "../programs/halt.tsx";
+import { Act, historyOf, Moment, Summary } from "../programs/parts.tsx";
+import * as actions from "../programs/serviceactions.tsx";
+import { pt, whyOf, wordFor } from "../programs/texts.ts";
+import { askServices, byRank, type Instance, type Listing, type Service, type ServicesView } from "../programs/view.ts";
+import { address, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
-import type { Group, Participant } from "../types.ts";
-import { askGroups, every, GroupName, LeaseId, prefixOf, Remarks, shownOf, TimeLeft } from "./groups.tsx";
+import { every, GroupName, LeaseId, Name, Remarks, shownOf, TimeLeft } from "./groups.tsx";
 import { Below } from "./live.tsx";
 
-const drainSuffix = "/drained"; // as in package registry
 const mostServices = 50;
 const mostRows = 200; // of the service that the prefix names
+const mostSimilar = 10;
 const columns = 9;
-
-async function askServices(prefix: Bytes, signal: AbortSignal) {
-  // The view takes only names of services, and the prefix may end within an address.
-  const request = { prefix: toBase64(prefix.slice(0, prefix.lastIndexOf("/") + 1)), only: "services" };
-  const [page, view] = await Promise.all([
-    askGroups("services", prefix, signal),
-    askView(request, signal).catch((e: CallError): View => ({ unknown: explain(e), now: 0 })),
-  ]);
-  return { view, services: join(page.groups ?? [], view.report, prefix), more: page.more };
-}
 
 export function Services() {
   const prefix = route.value.params.p ?? "";
@@ -40,31 +27,70 @@ export function Services() {
       <header class="bar">
         <Below />
       </header>
-      <Load from={found}>
-        {({ view, services, more }) => (
-          <>
-            {!view.report && <Unknown what="services" view={view} />}
-            {view.restricted && <p class="quiet">{pt.restrictedStates}</p>}
-            {(services.length > 0 || more || view.more) && (
-              <Summary
-                total={pt.services(services.length)}
-                troubled={services.filter((s) => s.troubled).length}
-                notShown={services.length - mostServices}
-                more={view.more || (more && services.length <= mostServices)}
-              />
-            )}
-            {services.length > 0 && <Table services={services.slice(0, mostServices)} changed={found.refresh} />}
-            {services.length === 0 && view.report && !more && !view.more && (
-              <Empty>{view.restricted ? pt.noneReadable : pt.noServices}</Empty>
-            )}
-          </>
-        )}
-      </Load>
+      <Load from={found}>{(view) => <List view={view} prefix={prefix} changed={found.refresh} />}</Load>
     </>
   );
 }
 
-const Table = ({ services, changed }: { services: Joined[]; changed: () => void }) => (
+function List({ view, prefix, changed }: { view: ServicesView; prefix: Bytes; changed: () => void }) {
+  const { troubled, more, doubt } = view;
+  const services = byRank(view.services, (s) => (troubled.has(s.name) ? 0 : 1));
+  const restricted = !mayReadAll(prefix) || !mayReadAll(actions.recordRoot + prefix);
+  if (services.length === 0 && !more && !doubt) {
+    return (
+      <Empty>
+        {restricted ? pt.noneReadable : pt.noServices}
+        {prefix && <Similar typed={prefix} />}
+      </Empty>
+    );
+  }
+  return (
+    <>
+      {doubt && (
+        <p class="warning" role="status">
+          {wordFor(doubt, pt.doubts) ?? doubt}
+        </p>
+      )}
+      {restricted && <p class="quiet">{pt.restrictedStates}</p>}
+      {(services.length > 0 || more) && (
+        <Summary
+          total={pt.services(services.length)}
+          troubled={troubled.size}
+          notShown={services.length - mostServices}
+          more={more && services.length <= mostServices}
+        />
+      )}
+      {services.length > 0 && (
+        <Table services={services.slice(0, mostServices)} troubled={troubled} changed={changed} />
+      )}
+    </>
+  );
+}
+
+/** Similar finds the name that --service got: most layouts put their root before it. */
+function Similar({ typed }: { typed: Bytes }) {
+  const all = useLoad((signal) => askServices("", signal), []).data?.services ?? [];
+  const names = all.map((s) => fromText(`${s.name}/`)).filter((name) => name.includes(`/${typed}`));
+  if (names.length === 0) return null;
+  return (
+    <>
+      <p>{pt.similarServices}</p>
+      {names.slice(0, mostSimilar).map((p) => (
+        <p key={p}>
+          <Name name={p.slice(0, -1)} to={address("services", { p })} />
+        </p>
+      ))}
+    </>
+  );
+}
+
+interface TableProps {
+  services: Service[];
+  troubled: Set<string>;
+  changed: () => void;
+}
+
+const Table = ({ services, troubled, changed }: TableProps) => (
   <Scroll label={t.pages.services}>
     <table class="groups">
       <thead>
@@ -72,6 +98,7 @@ const Table = ({ services, changed }: { services: Joined[]; changed: () => void 
           <th>{t.name}</th>
           <th>{t.address}</th>
           <th>{t.state}</th>
+          <td />
           <th>{pt.machine}</th>
           <th title={pt.settingsHint}>{pt.settings}</th>
           <th>
@@ -81,135 +108,141 @@ const Table = ({ services, changed }: { services: Joined[]; changed: () => void 
           <th>
             {t.lease} · {t.owner}
           </th>
-          <td />
         </tr>
       </thead>
-      {services.map((one) => (
-        <tbody key={one.group.name}>
-          <Rows of={one} changed={changed} />
+      {services.map((service) => (
+        <tbody key={service.name}>
+          <Rows service={service} troubled={troubled.has(service.name)} changed={changed} />
         </tbody>
       ))}
     </table>
   </Scroll>
 );
 
-/** isLast asks for the whole service: the filter of the page may hide other instances, and so may a permission. */
-async function isLast(group: Group, instance: Participant): Promise<boolean> {
-  const { groups = [] } = await askGroups("services", prefixOf(group));
-  const { participants = [], drained = [], count } = groups.find((g) => g.name === group.name) ?? {};
-  const serves = (p: Participant) => p.key !== instance.key && !drained.some((mark) => mark.value === p.value);
-  return mayReadAll(prefixOf(group)) && participants.length === num(count) && !participants.some(serves);
+/** Row is an instance, or a mark that fits none. */
+interface Row {
+  address: string;
+  instance?: Instance;
+  mark?: string;
 }
 
-const markOf = (instance: Participant) => fromBase64(instance.key) + drainSuffix;
+/** rankOf puts first what a person must see, because the page cuts a long service. */
+function rankOf({ instance, mark }: Row): number {
+  if (instance?.lost) return 0;
+  if (mark) return 1;
+  if (instance?.state === "healthy" || instance?.state === "registered") return 3;
+  return instance?.state === "ended" ? 4 : 2; // a deploy leaves many that have ended
+}
 
-async function drain(group: Group, instance: Participant): Promise<void> {
-  const last = await isLast(group, instance);
-  const text = (
-    <>
-      <p>{pt.drainText}</p>
-      {last && <p class="bad">{pt.lastInstance}</p>}
-    </>
+function rowsOf({ instances, marks = [] }: Service): Row[] {
+  const fitting = new Set(instances.map((i) => i.mark));
+  return byRank<Row>(
+    [
+      ...instances.map((instance) => ({ address: instance.address, instance, mark: instance.mark })),
+      ...marks.filter((m) => !fitting.has(m.key)).map((m) => ({ address: m.address, mark: m.key })),
+    ],
+    rankOf,
   );
-  if (!(await ask(pt.drainQ(reveal(instance.value ?? "")), text, pt.drain, last))) return;
-  await putKey(noKey(markOf(instance)), ""); // a mark that exists is as good
-  tell(t.done);
 }
 
-async function restore(mark: Participant): Promise<void> {
-  if (!(await ask(pt.restoreInstanceQ(reveal(mark.value ?? "")), pt.restoreInstanceText, pt.restoreInstance))) return;
-  const outcome = await deleteKey(await getKey(fromBase64(mark.key)));
-  if (outcome.now?.modified) tell(t.changedMeanwhile, undefined, true);
-  else tell(t.done);
-}
-
-function Rows({ of, changed }: { of: Joined; changed: () => void }) {
-  const { group, service } = of;
-  const { rows, total } = rowsOf(of, route.value.params.p ?? "");
-  const shown = shownOf(group, rows, mostRows);
-  const button = (name: string, key: Bytes, run: () => Promise<void>) =>
-    editing.value && mayWrite(key) && <Act name={name} run={run} then={changed} />;
-  const action = ({ listing, mark }: Row) =>
-    mark
-      ? button(pt.restoreInstance, fromBase64(mark.key), () => restore(mark))
-      : listing?.drainable && button(pt.drain, markOf(listing), () => drain(group, listing));
+function Rows({ service, troubled, changed }: { service: Service; troubled: boolean; changed: () => void }) {
+  const name = fromText(service.name);
+  const rows = rowsOf(service);
+  const shown = shownOf(name, rows, mostRows);
+  const rest = rows.length + (service.omitted ?? 0) - shown.length;
   return (
     <>
-      {service && of.troubled && (
+      {troubled && (
         <tr>
           <td>
-            <GroupName of={group} />
+            <GroupName name={name} />
           </td>
-          <Problems of={service} />
+          <td colSpan={columns - 1} class="bad problems">
+            {service.lost > 0 && <p>{pt.lostOf(service.lost, service.listed)}</p>}
+            {service.halt && <Halted service={service} halt={service.halt} changed={changed} />}
+          </td>
         </tr>
       )}
-      {shown.map((row, i) => (
-        <tr key={row.listing?.key ?? row.address}>
-          <td>{i === 0 && !of.troubled && <GroupName of={group} />}</td>
-          <td class={row.listing || row.instance?.listed ? "mono" : "mono quiet"}>
-            {(row.listing?.addresses ?? [row.address]).map((address, j) => (
-              <div key={j}>{reveal(address)}</div>
-            ))}
-          </td>
-          <td class="how">
-            {service && row.instance && <State of={row.instance} service={service} />}
-            {row.listing && !row.instance && <span class="quiet">{t.notKnown}</span>}
-            {row.mark && <div class="warn">{remarkOn(row)}</div>}
-          </td>
-          <td class="cut">{row.instance?.machine && reveal(row.instance.machine)}</td>
-          <td class="word">{row.instance && <Settings of={row.instance} />}</td>
-          <td class="metadata">{row.listing && <Metadata of={row.listing} />}</td>
-          {row.listing ? <TimeLeft of={row.listing} /> : <td />}
-          <td>
-            {row.listing && <LeaseId of={row.listing} />}
-            {row.listing?.owner && <div class="quiet">{reveal(row.listing.owner)}</div>}
-          </td>
-          <td class="word">{action(row)}</td>
-        </tr>
-      ))}
-      <Remarks of={group} rest={total - shown.length} columns={columns} other="locks" />
+      {shown.map((row, i) => {
+        const { instance } = row;
+        const listing = instance?.listing;
+        return (
+          <tr key={row.address}>
+            <td>{i === 0 && !troubled && <GroupName name={name} />}</td>
+            <td class={instance?.listed ? "mono" : "mono quiet"}>
+              {(listing?.addresses ?? [row.address]).map((address, j) => (
+                <div key={j}>{reveal(address)}</div>
+              ))}
+            </td>
+            <td class="how">
+              {instance && <State of={instance} service={service} />}
+              {row.mark && <div class="warn">{remarkOn(instance)}</div>}
+            </td>
+            <td class="actions">{editing.value && <Actions service={service} row={row} changed={changed} />}</td>
+            <td class="machine">{instance?.machine && reveal(instance.machine)}</td>
+            <td class="word">{instance && <Settings of={instance} />}</td>
+            <td class="metadata">{listing && <Metadata of={listing} />}</td>
+            {listing ? <TimeLeft of={listing} /> : <td />}
+            <td>
+              {listing && <LeaseId of={listing} />}
+              {listing?.owner && <div class="quiet">{reveal(listing.owner)}</div>}
+            </td>
+          </tr>
+        );
+      })}
+      <Remarks name={name} ambiguous={service.ambiguous} rest={rest} columns={columns} other="locks" />
     </>
   );
 }
 
-const Problems = ({ of: { lost, listed, halt } }: { of: Service }) => (
-  <td colSpan={columns - 1} class="bad problems">
-    {lost > 0 && <p>{pt.lostOf(lost, listed)}</p>}
-    {halt && (
-      <>
-        <p>{pt.halted(String(halt.revision), reveal(halt.instance), reveal(halt.machine))}</p>
-        <p>{causeOf(halt.cause)}</p>
-        <p class="quiet">{pt.haltAdvice}</p>
-      </>
-    )}
-  </td>
-);
+const isOver = ({ state }: Instance) => state === "vanished" || state === "ended";
+
+function Actions({ service, row, changed }: { service: Service; row: Row; changed: () => void }) {
+  const button = (name: string, key: Bytes, run: () => Promise<void>) =>
+    mayWrite(key) ? <Act name={name} run={run} then={changed} /> : null;
+  const { instance, address } = row;
+  if (row.mark) {
+    const mark = fromText(row.mark);
+    return button(pt.restoreInstance, mark, () => actions.restore(address, mark));
+  }
+  if (instance?.lost && isOver(instance)) {
+    return button(pt.remove, actions.recordOf(service, instance), () => actions.removeInstance(service, instance));
+  }
+  if (!instance?.drainable) return null;
+  return button(pt.drain, actions.markOf(service, instance), () => actions.drain(service, instance));
+}
 
 function State({ of, service }: { of: Instance; service: Service }) {
   const name = wordFor(of.state, pt.states) ?? reveal(of.state);
   if (of.state === "registered") return <>{name}</>;
   if (of.state === "healthy") return <span class="good">{name}</span>;
+  const why = whyOf(of);
+  // The history of this key tells how the instance has ended.
+  const key = (of.state === "vanished" ? actions.aliveKeyOf : actions.recordOf)(service, of);
+  const hasRecord = of.state !== "drained" || of.machine;
   return (
     <>
       <strong class={of.lost ? "bad" : undefined}>{of.lost ? `${name} · ${pt.lost}` : name}</strong>
-      {of.cause && <div>{causeOf(of.cause)}</div>}
+      {why && <div>{why}</div>}
       {of.since && (
         <div class="quiet">
           {of.state !== "ended" && pt.since} <Moment at={of.since} />
         </div>
       )}
-      <div>
-        <a href={historyOf(recordOf(service, of), recordsOf(service))}>{t.history}</a>
-      </div>
+      {hasRecord && (
+        <div>
+          <a href={historyOf(key, actions.recordsOf(service))}>{t.history}</a>
+        </div>
+      )}
     </>
   );
 }
 
-/** remarkOn says what a drain mark has done. Only the call Services knows of a drained instance without a record. */
-function remarkOn({ instance, listing, mark }: Row): string {
-  if (listing || instance?.listed) return pt.stillRegistered;
-  if (instance) return instance.state === "drained" ? "" : pt.hasMark;
-  return mark?.drainable ? pt.drained : pt.noSuchInstance;
+/** remarkOn says what a drain mark has done. */
+function remarkOn(instance?: Instance): string {
+  if (!instance) return pt.noSuchInstance;
+  if (instance.listed) return pt.stillRegistered;
+  return instance.state === "drained" ? "" : pt.hasMark;
 }
 
 const Settings = ({ of }: { of: Instance }) => (
@@ -220,7 +253,7 @@ const Settings = ({ of }: { of: Instance }) => (
   </>
 );
 
-const Metadata = ({ of: { metadata = {}, layout } }: { of: Participant }) => (
+const Metadata = ({ of: { metadata = {}, layout } }: { of: Listing }) => (
   <>
     {Object.keys(metadata)
       .sort()

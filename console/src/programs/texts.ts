@@ -14,3 +14,11 @@ export const wordFor = (code: string, words: Record<string, string>): string | u
   Object.hasOwn(words, code) ? words[code] : undefined;
 
 export const causeOf = (cause: string): string => reveal(lang.value === "zh" ? inChinese(cause) : cause);
+
+/** whyOf prefers the cause, which has the details. One without a translation follows the words for its reason. */
+export function whyOf({ reason = "", cause = "" }: { reason?: string; cause?: string }): string {
+  const general = wordFor(reason, pt.reasons);
+  if (!cause) return general ?? "";
+  const isForeign = lang.value === "zh" && inChinese(cause) === cause;
+  return general && isForeign ? `${general}：${reveal(cause)}` : causeOf(cause);
+}

@@ -1,6 +1,19 @@
 // The member's view of services, jobs and queues: package overview in Go. It makes all decisions, and the pages only
 // order and show them. Times are those of RFC 3339.
-import { type Int64, inspect, num } from "../api.ts";
+import { CallError, type Int64, inspect, num } from "../api.ts";
+import { type Bytes, range } from "../bytes.ts";
+
+export const mostGroups = 500; // that a member returns
+
+export interface Listing {
+  addresses: string[];
+  layout: string;
+  metadata?: Record<string, string>;
+  lease?: Int64;
+  ttl?: Int64;
+  left?: Int64;
+  owner?: string;
+}
 
 export interface Instance {
   address: string;
@@ -8,6 +21,9 @@ export interface Instance {
   key?: string;
   mark?: string;
   state: string;
+  listing?: Listing;
+  drainable?: boolean;
+  reason?: string;
   cause?: string;
   lost: boolean;
   machine?: string;
@@ -23,7 +39,20 @@ export interface Service {
   listed: number;
   lost: number;
   marks?: { key: string; address: string }[];
-  halt?: { revision: number; instance: string; machine: string; cause: string };
+  omitted?: number;
+  ambiguous?: boolean;
+  rollout?: { stable_revision: number; target_revision: number };
+  halt?: Halt;
+}
+
+export interface Halt {
+  reason: string;
+  cause: string;
+  revision: number;
+  prefixes?: string[];
+  instance: string;
+  machine: string;
+  held: number;
 }
 
 export interface Job {
@@ -71,7 +100,7 @@ export interface Report {
   services: Service[];
   jobs: Job[];
   queues: Queue[];
-  problems: Problem[];
+  problems: Problem[] | null;
 }
 
 interface OverviewPage {
@@ -96,7 +125,23 @@ export async function askView(request: object, signal: AbortSignal): Promise<Vie
   return { ...page, report: parsed(page.report), tasks: parsed(page.tasks), now: num(page.now) };
 }
 
-export const troubledIn = (report?: Report) => new Set(report?.problems.map((p) => p.name));
+export interface ServicesView {
+  services: Service[];
+  troubled: Set<string>;
+  more?: boolean;
+  doubt?: string;
+}
+
+export async function askServices(prefix: Bytes, signal?: AbortSignal): Promise<ServicesView> {
+  type Page = { report?: string; more?: boolean; doubt?: string };
+  const request = { ...range(prefix), limit: mostGroups, report: true };
+  const { report, more, doubt } = await inspect<Page>("services", request, signal);
+  if (!report) throw new CallError("the member has sent no report of the services", 12);
+  const parsed: Report = JSON.parse(report);
+  return { services: parsed.services, troubled: troubledIn(parsed), more, doubt };
+}
+
+export const troubledIn = (report?: Report) => new Set(report?.problems?.map((p) => p.name));
 
 /** byRank keeps the order within a rank. */
 export const byRank = <T>(all: T[], rank: (one: T) => number): T[] => [...all].sort((a, b) => rank(a) - rank(b));

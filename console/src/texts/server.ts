@@ -17,6 +17,27 @@ const freeMemory = (v: Values) =>
 
 const lossOf = (v: Values) =>
   v.state === "vanished" ? "进程被杀死，或机器故障、失联" : v.cause || "程序崩溃后尚未恢复健康";
+function haltOf(v: Values): [why: string, advice: string] {
+  const where = `${v.machine} 上的 ${v.address}`;
+  switch (v.reason) {
+    case "restored":
+      return ["集群已从备份恢复，所以每个实例都保留现有配置", "请重新写入配置；或者重试发布，直接采用现在的配置。"];
+    case "keys_lost":
+      return [
+        `集群丢失了配置，所以 ${where} 保留现有配置：${v.cause}`,
+        "请重新写入这些键；或者重试发布，确认它们是对的。",
+      ];
+    case "unreadable":
+      return [`无法读取发布状态：${v.cause}`, "请使用与实例相同的版本，或删除保存发布状态的键。"];
+    case "refused":
+      return [`${where} 拒绝了修订版本 ${v.revision} 的配置：${v.cause}`, "请修正配置，或撤销这次修改。"];
+  }
+  const how = v.reason === "start_failed" ? "导致程序无法启动" : "失败";
+  return [
+    `修订版本 ${v.revision} 的配置在 ${where} ${how}：${v.cause}`,
+    "请修正配置，或撤销这次修改。如果原因不在配置，请重试发布。",
+  ];
+}
 const retire = (v: Values) => `如果它已停用，请删除键 ${v.key}。`;
 const unexamined: Record<string, [why: string, advice: string]> = {
   unhealthy: ["该成员不健康，或没有 Leader", "请先修复集群。"],
@@ -100,10 +121,10 @@ export const findings: Record<string, (v: Values) => [what: string, advice: stri
     `服务 ${v.name} 丢失了 ${v.count} 个实例，列表中还有 ${v.listed} 个。${v.machine} 上的 ${v.address}：${lossOf(v)}`,
     `请查看它在 ${v.machine} 上的日志。如果它不会再回来，请删除键 ${v.key}。`,
   ],
-  "rollout-halted": (v) => [
-    `${v.name} 的发布已暂停：修订版本 ${v.revision} 的配置在 ${v.machine} 上的 ${v.address} 失败：${v.cause}`,
-    "请修正配置，或撤销这次修改。",
-  ],
+  "rollout-halted": (v) => {
+    const [why, advice] = haltOf(v);
+    return [`${v.name} 的发布已暂停：${why}`, advice];
+  },
   "job-failed": (v) => [
     v.result === "unknown"
       ? `定时任务 ${v.name} 没有结果：它于 ${v.started} 启动后，${v.machine} 上的执行者消失了`

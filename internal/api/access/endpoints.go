@@ -117,6 +117,8 @@ const (
 	UndoPath = "/ui/undo/"
 	// QueuePath is the path below which the web console changes a queue.
 	QueuePath = "/ui/queue/"
+	// RolloutRetryPath is where the web console ends the halt of a rollout.
+	RolloutRetryPath = "/ui/rollout/retry"
 	// CertificatePath is where the web console gets a token for the certificate of the browser.
 	CertificatePath = "/cairn/v1/session/certificate"
 	// SignOutPath is where the web console ends its token.
@@ -179,6 +181,9 @@ var pages = map[string][]httpMethod{
 	QueuePath:    {{http.MethodPost, Endpoint{Gateway, Unlimited, audit.None}}},
 	InspectPath:  {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
 	LimitsPath:   {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
+	RolloutRetryPath: {
+		{http.MethodPost, Endpoint{Gateway, Unlimited, audit.None}},
+	},
 	PlainPath: {
 		{http.MethodGet, Endpoint{Gateway, Unlimited, audit.None}},
 		{http.MethodHead, Endpoint{Gateway, Unlimited, audit.None}},

@@ -99,7 +99,7 @@ func shortened(text string) string {
 func serviceValues(s *overview.Service, kind overview.ProblemKind) values {
 	if h := s.Halt; kind == overview.RolloutHalted {
 		return values{"revision": fmt.Sprint(h.Revision), "address": h.Instance,
-			"machine": h.Machine, "cause": h.Cause}
+			"machine": h.Machine, "reason": string(h.Reason), "cause": h.Cause}
 	}
 	lost := slices.IndexFunc(s.Instances, func(in overview.Instance) bool { return in.Lost })
 	in := s.Instances[lost]

@@ -38,7 +38,14 @@ func (s *Server) Services(
 	ctx context.Context, q *inspectpb.GroupsRequest,
 ) (*inspectpb.GroupsPage, error) {
 	x := &groupSearch{ctx: ctx}
-	return s.groups(x, &serviceLayout{x, q.Drained}, registryPurpose, q)
+	page, err := s.groups(x, &serviceLayout{x, q.Drained || q.Report}, registryPurpose, q)
+	if err != nil || !q.Report {
+		return page, err
+	}
+	if err := s.addReport(x, page); err != nil {
+		return nil, err
+	}
+	return page, nil
 }
 
 func (s *Server) groups(

@@ -27,12 +27,15 @@ const (
 	maxProgramBytes = 128 << 20
 )
 
+// isCurrent reports whether the keys of the member are those of the cluster.
+func (cfg *Config) isCurrent() bool {
+	return cfg.Member.Leader() != 0 && (cfg.Verdict == nil || !cfg.Verdict().Sick())
+}
+
 func newTracker(cfg *Config) *programs.Tracker {
 	return programs.NewTracker(programs.Config{
-		KV: func() mvcc.View { return cfg.Member.View().KV },
-		Current: func() bool {
-			return cfg.Member.Leader() != 0 && (cfg.Verdict == nil || !cfg.Verdict().Sick())
-		},
+		KV:       func() mvcc.View { return cfg.Member.View().KV },
+		Current:  cfg.isCurrent,
 		MaxBytes: cfg.Memory.Count(programShare, maxProgramBytes),
 	})
 }

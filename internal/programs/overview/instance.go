@@ -56,6 +56,10 @@ type Instance struct {
 	Key    string `json:"key,omitempty"`  // by which it is listed
 	Mark   string `json:"mark,omitempty"` // the key that drains it, if that exists
 	State  State  `json:"state"`
+	// Listing is nil unless the report comes from a page that has its key.
+	Listing *Listing `json:"listing,omitempty"`
+	// Drainable says that a member has seen its process watch its mark.
+	Drainable bool `json:"drainable,omitzero"`
 	// Reason is a constant for scripts, and Cause a text for people.
 	Reason roster.Reason `json:"reason,omitempty"`
 	Cause  string        `json:"cause,omitempty"`

@@ -21,8 +21,12 @@ type Service struct {
 	Instances []Instance `json:"instances"` // in the order of their addresses
 	Listed    int        `json:"listed"`    // instances that callers find
 	Lost      int        `json:"lost"`
+	// Omitted counts the listed keys for which a page had no room. Instances lacks them.
+	Omitted int `json:"omitted,omitzero"`
+	// Ambiguous says that its keys also fit an election.
+	Ambiguous bool `json:"ambiguous,omitzero"`
 	// Marks are the drain marks that fit no running instance. But the keys do not tell of a drained
-	// instance without a record: only the members know that it watches its mark. See PutMark.
+	// instance without a record: only the members know that it watches its mark. See OfPage.
 	Marks []Mark `json:"marks,omitempty"`
 	// Rollout is nil unless its instances have --watch, and Halt unless that has halted.
 	Rollout *Rollout `json:"rollout,omitempty"`
@@ -110,18 +114,6 @@ type services struct {
 
 func newServices() services {
 	return services{map[string]listing{}, map[string]mark{}, map[string]*roster.Reader{}}
-}
-
-// PutListed is Put for the key of an instance that a member has recognised already.
-func (v *View) PutListed(key, service, address string, created int64) {
-	v.services.putListed(key, service, address, created)
-}
-
-// PutMark is Put for a drain mark of which a member knows whether an instance obeys it.
-func (v *View) PutMark(key string, isObeyed bool) {
-	if service, address, ok := keylayout.DrainedOf(key); ok {
-		v.services.marks[key] = mark{place{service, address}, isObeyed}
-	}
 }
 
 func (s *services) putListed(key, service, address string, created int64) {

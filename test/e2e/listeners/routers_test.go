@@ -17,7 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
-	"github.com/cairn-kv/cairn/internal/api/webqueue"
+	"github.com/cairn-kv/cairn/internal/api/webprograms"
 	"github.com/cairn-kv/cairn/internal/api/webundo"
 )
 
@@ -74,7 +74,7 @@ func TestTheTableHasEachRoute(t *testing.T) {
 		rows[p.method+" "+p.route], rows["* "+p.route] = true, true
 	}
 	routes := expand(access.Routes(), post+" "+access.UndoPath, webundo.Routes())
-	for _, route := range expand(routes, post+" "+access.QueuePath, webqueue.Routes()) {
+	for _, route := range expand(routes, post+" "+access.QueuePath, webprograms.QueueRoutes()) {
 		assert.True(t, rows[route], "add a row for %s to table_test.go", route)
 	}
 }

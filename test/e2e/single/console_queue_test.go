@@ -43,8 +43,9 @@ func taskIn(queue string) map[string]any {
 func TestAReadOnlyConsoleChangesNoQueue(t *testing.T) {
 	p := openUndoPage(t, "--console=read-only")
 	p.commit(client.OpPut("q.failed/"+asideID, "a"))
-	for _, route := range []string{"pause", "resume", "retry"} {
-		require.Contains(t, p.post(http.StatusForbidden, "/ui/queue/"+route, taskIn("q")),
+	for _, route := range []string{"queue/pause", "queue/resume", "queue/retry", "queue/remove",
+		"rollout/retry"} {
+		require.Contains(t, p.post(http.StatusForbidden, "/ui/"+route, taskIn("q")),
 			"read-only")
 	}
 	p.requireKeys("q.failed/" + asideID + "=a")

@@ -378,6 +378,8 @@ func (t *loadTable) pages() {
 		outcome{must: "too large"})
 	add("POST "+access.UndoPath, "preview", func() []byte { return []byte(`{"at":1}`) },
 		outcome{may: "other undos|too long"})
+	add("POST "+access.RolloutRetryPath, "", repeated(`{"id":"`, "1", `"}`, 3_900_000),
+		outcome{must: "too large" + closed})
 	add("POST "+access.QueuePath, "retry", repeated(`{"id":"`, "1", `"}`, 3_900_000),
 		outcome{must: "too large" + closed})
 

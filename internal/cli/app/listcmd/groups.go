@@ -58,7 +58,7 @@ type groupCall func(inspectpb.CoordinationClient, context.Context, *inspectpb.Gr
 func askGroups(
 	ctx context.Context, c *client.Client, call groupCall, prefix string,
 ) (*inspectpb.GroupsPage, error) {
-	q := &inspectpb.GroupsRequest{Limit: mostGroups, Drained: true}
+	q := &inspectpb.GroupsRequest{Limit: mostGroups, Drained: true, Report: true}
 	if prefix != "" {
 		q.Key, q.RangeEnd = []byte(prefix), []byte(client.GetPrefixRangeEnd(prefix))
 	}
