@@ -86,6 +86,7 @@ type OverviewRequest struct {
 	Prefix        []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // of their names; all if empty
 	Only          string                 `protobuf:"bytes,2,opt,name=only,proto3" json:"only,omitempty"`     // services, jobs or queues; all three if empty
 	Queue         []byte                 `protobuf:"bytes,3,opt,name=queue,proto3" json:"queue,omitempty"`   // instead of both: this queue alone, with its tasks
+	Texts         bool                   `protobuf:"varint,4,opt,name=texts,proto3" json:"texts,omitempty"`  // each task also has the first 160 bytes of its value
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -139,6 +140,13 @@ func (x *OverviewRequest) GetQueue() []byte {
 		return x.Queue
 	}
 	return nil
+}
+
+func (x *OverviewRequest) GetTexts() bool {
+	if x != nil {
+		return x.Texts
+	}
+	return false
 }
 
 type OverviewPage struct {
@@ -607,11 +615,12 @@ var File_api_inspect_v1_coordination_proto protoreflect.FileDescriptor
 
 const file_api_inspect_v1_coordination_proto_rawDesc = "" +
 	"\n" +
-	"!api/inspect/v1/coordination.proto\x12\x10cairn.inspect.v1\"S\n" +
+	"!api/inspect/v1/coordination.proto\x12\x10cairn.inspect.v1\"i\n" +
 	"\x0fOverviewRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x12\n" +
 	"\x04only\x18\x02 \x01(\tR\x04only\x12\x14\n" +
-	"\x05queue\x18\x03 \x01(\fR\x05queue\"\xdf\x01\n" +
+	"\x05queue\x18\x03 \x01(\fR\x05queue\x12\x14\n" +
+	"\x05texts\x18\x04 \x01(\bR\x05texts\"\xdf\x01\n" +
 	"\fOverviewPage\x12\x16\n" +
 	"\x06report\x18\x01 \x01(\tR\x06report\x12\x18\n" +
 	"\aunknown\x18\x02 \x01(\tR\aunknown\x12\x12\n" +

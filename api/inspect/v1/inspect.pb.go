@@ -1252,7 +1252,7 @@ type TreeRequest struct {
 	Order         Order                  `protobuf:"varint,3,opt,name=order,proto3,enum=cairn.inspect.v1.Order" json:"order,omitempty"`
 	From          []byte                 `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`    // the next of the page before; only by name
 	Limit         int32                  `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"` // 100 if 0, at most 500
-	Split         bool                   `protobuf:"varint,6,opt,name=split,proto3" json:"split,omitempty"` // a child is replaced by its own children if one of these has a tenth of the whole
+	Split         bool                   `protobuf:"varint,6,opt,name=split,proto3" json:"split,omitempty"` // a child is replaced by its own children if these explain its figure in the order
 	Span          int64                  `protobuf:"varint,7,opt,name=span,proto3" json:"span,omitempty"`   // seconds for growth: 60, 3600 (if 0) or 86400
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1447,7 +1447,8 @@ type Child struct {
 	GrowthAtLeast bool                   `protobuf:"varint,6,opt,name=growth_at_least,json=growthAtLeast,proto3" json:"growth_at_least,omitempty"` // the prefix was too small to be recorded at the beginning
 	Reads         *Rate                  `protobuf:"bytes,7,opt,name=reads,proto3" json:"reads,omitempty"`
 	Writes        *Rate                  `protobuf:"bytes,8,opt,name=writes,proto3" json:"writes,omitempty"`
-	Watchers      int64                  `protobuf:"varint,9,opt,name=watchers,proto3" json:"watchers,omitempty"` // whose ranges overlap it; one watcher can count for several children
+	Watchers      int64                  `protobuf:"varint,9,opt,name=watchers,proto3" json:"watchers,omitempty"`                    // whose ranges overlap it; one watcher can count for several children
+	TopGrower     string                 `protobuf:"bytes,10,opt,name=top_grower,json=topGrower,proto3" json:"top_grower,omitempty"` // who has added most bytes in the last minute; empty if nobody has added half
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1543,6 +1544,13 @@ func (x *Child) GetWatchers() int64 {
 		return x.Watchers
 	}
 	return 0
+}
+
+func (x *Child) GetTopGrower() string {
+	if x != nil {
+		return x.TopGrower
+	}
+	return ""
 }
 
 type Rate struct {
@@ -3655,7 +3663,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"sizesSince\x12\x1f\n" +
 	"\vrates_since\x18\a \x01(\x03R\n" +
 	"ratesSince\x12\x18\n" +
-	"\amissing\x18\b \x03(\tR\amissing\"\xa1\x02\n" +
+	"\amissing\x18\b \x03(\tR\amissing\"\xc0\x02\n" +
 	"\x05Child\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x15\n" +
 	"\x06is_key\x18\x02 \x01(\bR\x05isKey\x12\x12\n" +
@@ -3665,7 +3673,10 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x0fgrowth_at_least\x18\x06 \x01(\bR\rgrowthAtLeast\x12,\n" +
 	"\x05reads\x18\a \x01(\v2\x16.cairn.inspect.v1.RateR\x05reads\x12.\n" +
 	"\x06writes\x18\b \x01(\v2\x16.cairn.inspect.v1.RateR\x06writes\x12\x1a\n" +
-	"\bwatchers\x18\t \x01(\x03R\bwatchers\"V\n" +
+	"\bwatchers\x18\t \x01(\x03R\bwatchers\x12\x1d\n" +
+	"\n" +
+	"top_grower\x18\n" +
+	" \x01(\tR\ttopGrower\"V\n" +
 	"\x04Rate\x12\x1d\n" +
 	"\n" +
 	"per_second\x18\x01 \x01(\x01R\tperSecond\x12\x14\n" +

@@ -73,7 +73,7 @@ type Cost struct {
 	reads  int
 	rules  []ruleCost
 	// seen, if it is set, is called for each operation instead of counting it.
-	seen func(r wire.Range, write bool)
+	seen func(r wire.Range, write bool, size int64)
 	// of rules; only for transactions, which may touch a prefix more than once
 	index map[*limits.Rule]int
 }
@@ -84,19 +84,34 @@ type ruleCost struct {
 	reads  int
 }
 
+// sizeUnknown is the size of an operation that does not tell how many bytes it leaves in its range.
+const sizeUnknown = -1
+
 // Write counts one write of a range of keys.
-func (c *Cost) Write(r wire.Range) { c.add(r, 1, 0) }
+func (c *Cost) Write(r wire.Range) { c.add(r, 1, 0, sizeUnknown) }
+
+// Put counts one put.
+func (c *Cost) Put(p *wire.PutRequest) {
+	size := int64(len(p.Key) + len(p.Value))
+	if p.IgnoreValue {
+		size = sizeUnknown
+	}
+	c.add(wire.One(wire.BytesString(p.Key)), 1, 0, size)
+}
+
+// Delete counts one deletion of a range of keys.
+func (c *Cost) Delete(r wire.Range) { c.add(r, 1, 0, 0) }
 
 // Read counts one read of a range of keys.
-func (c *Cost) Read(r wire.Range) { c.add(r, 0, 1) }
+func (c *Cost) Read(r wire.Range) { c.add(r, 0, 1, sizeUnknown) }
 
 // WriteLease counts one write of something that has no key of the v3 API. It counts for the user
 // alone.
 func (c *Cost) WriteLease() { c.writes++ }
 
-func (c *Cost) add(r wire.Range, writes, reads int) {
+func (c *Cost) add(r wire.Range, writes, reads int, size int64) {
 	if c.seen != nil {
-		c.seen(r, writes > 0)
+		c.seen(r, writes > 0, size)
 		return
 	}
 	c.writes += writes
@@ -125,9 +140,9 @@ func (c *Cost) Txn(t *wire.TxnRequest) {
 		for _, op := range branch {
 			switch {
 			case op.Put != nil:
-				c.Write(wire.One(wire.BytesString(op.Put.Key)))
+				c.Put(op.Put)
 			case op.Delete != nil:
-				c.Write(wire.ParseRange(op.Delete.Key, op.Delete.End))
+				c.Delete(wire.ParseRange(op.Delete.Key, op.Delete.End))
 			case op.Range != nil:
 				c.Read(wire.ParseRange(op.Range.Key, op.Range.End))
 			case op.Txn != nil:

@@ -51,6 +51,7 @@ type Sample struct {
 	Key    string // the begin of the key, or of the first key of a range
 	User   string // or the host of a caller without a user
 	Weight uint32 // number of operations that it stands for
+	Added  int64  // bytes, by the keys as they were when it came. It may be negative
 }
 
 // Take keeps the operations of a call, or not. count adds them to a cost, as for GRPC.Allow.
@@ -67,8 +68,12 @@ func (s *Samples) keep(ctx context.Context, g *GRPC, k *kind, weight uint32, cou
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := &s.seconds[s.at]
-	count(&Cost{seen: func(r wire.Range, write bool) {
-		one := Sample{strings.Clone(r.Lo[:min(len(r.Lo), MaxSampleKey)]), user, weight}
+	count(&Cost{seen: func(r wire.Range, write bool, size int64) {
+		one := Sample{Key: strings.Clone(r.Lo[:min(len(r.Lo), MaxSampleKey)]), User: user,
+			Weight: weight}
+		if size != sizeUnknown {
+			one.Added = size - g.View().KV.Bytes(r)
+		}
 		if write {
 			now.writes = append(now.writes, one)
 		} else {

@@ -40,7 +40,7 @@ func BenchmarkMillionKeys(b *testing.B) {
 	})
 	b.Run("split", func(b *testing.B) {
 		for b.Loop() {
-			t.split(t.largest(""), t.bytes)
+			t.largestRows()
 		}
 	})
 	b.Run("measure", func(b *testing.B) {

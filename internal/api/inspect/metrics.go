@@ -69,7 +69,7 @@ func (p *prefixMetrics) measure() (out []prometheus.Metric) {
 	all := wire.Range{}
 	t := &tree{newKeyspace(p.server.member.View(), []wire.Range{all}, all), string(separator)}
 	// Samples say nothing about longer names, and a label should be short.
-	rows := slices.DeleteFunc(t.split(t.largest(""), t.bytes), func(c child) bool {
+	rows := slices.DeleteFunc(t.largestRows(), func(c child) bool {
 		return len(c.name) > access.MaxSampleKey
 	})
 	slices.SortFunc(rows, orderOf(inspectpb.Order_SIZE))

@@ -11,7 +11,9 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/programs"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/programs/overview"
+	"github.com/cairn-kv/cairn/internal/programs/taskstate"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -68,7 +70,11 @@ func (s *Server) Overview(
 	case !programs.MayReadQueue(part.queue, all.covers):
 		return nil, wire.ErrPermissionDenied
 	default:
-		tasks, err := json.Marshal(append([]overview.Task{}, snapshot.Tasks...))
+		shown, err := tasksOf(all.kv, part.queue, snapshot.Tasks, q.Texts)
+		if err != nil {
+			return nil, err
+		}
+		tasks, err := json.Marshal(shown)
 		if err != nil {
 			return nil, err
 		}
@@ -90,6 +96,33 @@ func (s *Server) Overview(
 		}
 	}
 	return page, nil
+}
+
+// shownTask has no text if its value is too large to read for a list.
+type shownTask struct {
+	overview.Task
+	Text *string `json:"text,omitempty"`
+}
+
+func tasksOf(kv mvcc.View, queue string, tasks []overview.Task, texts bool) ([]shownTask, error) {
+	shown := make([]shownTask, len(tasks))
+	for i, task := range tasks {
+		shown[i].Task = task
+		folder := "/"
+		if task.State == taskstate.Aside {
+			folder = keylayout.AsideInfix
+		}
+		e := kv.Get(queue + folder + task.ID)
+		if !texts || e == "" || e.Meta().ValueSize > largestValue {
+			continue
+		}
+		record, err := kv.Load(e)
+		if err != nil {
+			return nil, err
+		}
+		shown[i].Text = new(excerpt(record.Fields().Value, 0))
+	}
+	return shown, nil
 }
 
 // overviewPart is what a request asks for.

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -76,6 +77,8 @@ type ratesOf struct {
 	Rows      [][]byte `json:"rows"` // names, sorted; the rows do not overlap
 	Readable  []span   `json:"readable"`
 	More      int      `json:"more"` // so many other children of the prefix are of interest, too
+	// By says which of them: those that come first in this order.
+	By inspectpb.Order `json:"by,omitzero"`
 }
 
 type rates struct {
@@ -91,6 +94,7 @@ type usage struct {
 	Reads    count  `json:"reads"`
 	Writes   count  `json:"writes"`
 	Watchers int64  `json:"watchers"`
+	Added    added  `json:"added,omitempty"`
 }
 
 // count is the estimated number of operations.
@@ -236,7 +240,7 @@ func (s *Server) rates(q *ratesOf) *rates {
 		}
 		for _, second := range s.cfg.Samples.Writes() {
 			for i := range second {
-				use(second[i].Key, func(u *usage) { u.Writes.add(&second[i]) })
+				use(second[i].Key, func(u *usage) { u.addWrite(&second[i]) })
 			}
 		}
 	}
@@ -265,40 +269,64 @@ func (s *Server) rates(q *ratesOf) *rates {
 		out.More = append(out.More, *u)
 	}
 	slices.SortFunc(out.More, func(a, b usage) int {
-		return int(max(-1, min(1, b.all()-a.all())))
+		return cmp.Compare(b.figure(q.By), a.figure(q.By))
 	})
 	out.More = first(out.More, q.More)
 	for _, all := range [][]usage{out.Rows, out.More, {out.Total}} {
 		for i := range all {
 			all[i].Reads.shorten()
 			all[i].Writes.shorten()
+			all[i].Added.shorten()
 		}
 	}
 	return out
 }
 
-// all is how much a row is used in any way.
-func (u *usage) all() float64 { return u.Reads.Sum + u.Writes.Sum + float64(u.Watchers) }
+func (u *usage) addWrite(s *access.Sample) {
+	u.Writes.add(s)
+	u.Added.add(s.User, float64(s.Added)*float64(s.Weight))
+}
+
+// figure is how much a row is used, in the sense of an order.
+func (u *usage) figure(o inspectpb.Order) float64 {
+	switch o {
+	case inspectpb.Order_READS:
+		return u.Reads.Sum
+	case inspectpb.Order_WRITES:
+		return u.Writes.Sum
+	case inspectpb.Order_WATCHERS:
+		return float64(u.Watchers)
+	}
+	return u.Reads.Sum + u.Writes.Sum + float64(u.Watchers) // an older member names no order
+}
 
 // keepUser removes the names of all other users.
 func (u *usage) keepUser(name string) {
 	other := func(user string, _ float64) bool { return user != name }
 	maps.DeleteFunc(u.Reads.Users, other)
 	maps.DeleteFunc(u.Writes.Users, other)
+	if u.Added.top() != name {
+		u.Added = nil
+	}
 }
 
 func (u *usage) join(o *usage, seconds float64) {
 	u.Reads.join(&o.Reads, seconds)
 	u.Writes.join(&o.Writes, seconds)
 	u.Watchers += o.Watchers
+	if seconds > 0 {
+		for user, bytes := range o.Added {
+			u.Added.add(user, bytes/seconds)
+		}
+	}
 }
 
 // use finds out from all members how much the rows are used. If more is above 0, it adds children
 // of the prefix that are used and are not among the rows.
 func (s *Server) use(ctx context.Context, t *tree, prefix string, rows []child, total *child,
-	more int) (out []child, seconds float64, missing []string) {
+	more int, by inspectpb.Order) (out []child, seconds float64, missing []string) {
 	slices.SortFunc(rows, func(a, b child) int { return strings.Compare(a.name, b.name) })
-	q := &ratesOf{Prefix: []byte(prefix), Separator: []byte(t.separator), More: more}
+	q := &ratesOf{Prefix: []byte(prefix), Separator: []byte(t.separator), More: more, By: by}
 	// Samples have only the begin of a key, so they say nothing about longer rows.
 	short := slices.DeleteFunc(pointers(rows), func(c *child) bool {
 		return len(c.name) > access.MaxSampleKey

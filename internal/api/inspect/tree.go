@@ -14,15 +14,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-const (
-	// samples is how many evenly spaced bytes are looked at to find the largest children of a
-	// prefix. They find every child that has more than a thousandth of the bytes.
-	samples = 1024
-	// maxSplits bounds how many prefixes are replaced by their children.
-	maxSplits = 64
-	// A prefix is split while one of its children has 1/share of the whole.
-	share = 10
-)
+// samples is how many evenly spaced bytes are looked at to find the largest children of a prefix.
+// They find every child that has more than a thousandth of the bytes.
+const samples = 1024
 
 // child is one row of a tree: a key, or all keys that begin with a prefix.
 type child struct {
@@ -97,26 +91,6 @@ func (t *tree) largest(prefix string) []child {
 	return out
 }
 
-// split replaces children by their own children while one of these has a noticeable part of the
-// whole. So each row is a prefix that explains something: the rows do not overlap.
-func (t *tree) split(children []child, whole int64) []child {
-	for i, splits := 0, 0; i < len(children) && splits < maxSplits; {
-		c := children[i]
-		if c.isKey || c.bytes*share < whole {
-			i++
-			continue
-		}
-		below := t.largest(c.name)
-		if !slices.ContainsFunc(below, func(c child) bool { return c.bytes*share >= whole }) {
-			i++
-			continue
-		}
-		splits++
-		children = slices.Replace(children, i, i+1, below...)
-	}
-	return children
-}
-
 // Tree implements inspectpb.InspectServer.
 func (s *Server) Tree(ctx context.Context, q *inspectpb.TreeRequest) (*inspectpb.TreePage, error) {
 	prefix := string(q.Prefix)
@@ -136,23 +110,47 @@ func (s *Server) Tree(ctx context.Context, q *inspectpb.TreeRequest) (*inspectpb
 	page := &inspectpb.TreePage{Revision: k.kv.Rev()}
 	total := child{name: prefix, weight: k.weight}
 	past, known := s.growth.before(time.Duration(cmp.Or(q.Span, 3600))*time.Second, time.Now())
+	compared := func(rows ...*child) {
+		for _, c := range rows {
+			if known {
+				c.compare(t, &past)
+			} else {
+				c.before, c.grown = c.bytes, true
+			}
+		}
+	}
+	largest := func(prefix string) []child {
+		rows := t.largest(prefix)
+		compared(pointers(rows)...)
+		return rows
+	}
 	var rows []child
 	paged := q.Order == inspectpb.Order_NAME && !q.Split
 	more := 0 // children that are not large, and may come first in the order
-	if paged {
+	switch {
+	case paged:
 		var next string
 		rows, next = t.byName(prefix, string(q.From), n)
 		page.Next = []byte(next)
-	} else {
+	case isByUse(q.Order):
+		rows, more = t.largest(prefix), n
+	case q.Split:
+		rows = split(largest(prefix), q.Order, largest)
+	default:
 		rows = t.largest(prefix)
-		if q.Split {
-			rows = t.split(rows, k.bytes)
-		} else if q.Order >= inspectpb.Order_READS {
-			more = n
-		}
 	}
 	var seconds float64
-	rows, seconds, page.Missing = s.use(ctx, t, prefix, rows, &total, more)
+	rows, seconds, page.Missing = s.use(ctx, t, prefix, rows, &total, more, q.Order)
+	// Each further question would wait for a member that does not answer.
+	if q.Split && isByUse(q.Order) && len(page.Missing) == 0 {
+		rows = split(rows, q.Order, func(prefix string) []child {
+			below, _, missing := s.use(ctx, t, prefix, t.largest(prefix), &child{}, n, q.Order)
+			if len(missing) > 0 {
+				return nil
+			}
+			return below
+		})
+	}
 	if seconds > 0 {
 		page.RatesSince = time.Now().Unix() - int64(seconds)
 	}
@@ -163,16 +161,14 @@ func (s *Server) Tree(ctx context.Context, q *inspectpb.TreeRequest) (*inspectpb
 		if !root {
 			c.use.keepUser(who.User)
 		}
-		if known {
-			c.compare(t, &past)
-		} else {
-			c.before, c.grown = c.bytes, true
-		}
+		compared(c)
 	}
-	if !paged {
+	if q.Order == inspectpb.Order_NAME {
+		slices.SortFunc(rows, func(a, b child) int { return cmp.Compare(a.name, b.name) })
+	} else {
 		slices.SortFunc(rows, orderOf(q.Order))
-		rows = first(rows, n)
 	}
+	rows = first(rows, n)
 	names := 0
 	for i := range rows {
 		if names += len(rows[i].name); names > maxNames && i > 0 {
@@ -239,26 +235,8 @@ func (c *child) without(o *child) {
 	c.use.Reads.Variance = max(0, c.use.Reads.Variance-o.use.Reads.Variance)
 	c.use.Writes.Sum = max(0, c.use.Writes.Sum-o.use.Writes.Sum)
 	c.use.Writes.Variance = max(0, c.use.Writes.Variance-o.use.Writes.Variance)
-	c.use.Reads.Users, c.use.Writes.Users = nil, nil
+	c.use.Reads.Users, c.use.Writes.Users, c.use.Added = nil, nil, nil
 	c.use.Watchers = max(0, c.use.Watchers-o.use.Watchers)
-}
-
-func orderOf(o inspectpb.Order) func(a, b child) int {
-	// what a row is worth in this order
-	value := map[inspectpb.Order]func(*child) float64{
-		inspectpb.Order_SIZE:     func(c *child) float64 { return float64(c.bytes) },
-		inspectpb.Order_GROWTH:   func(c *child) float64 { return float64(c.bytes - c.before) },
-		inspectpb.Order_READS:    func(c *child) float64 { return c.use.Reads.Sum },
-		inspectpb.Order_WRITES:   func(c *child) float64 { return c.use.Writes.Sum },
-		inspectpb.Order_WATCHERS: func(c *child) float64 { return float64(c.use.Watchers) },
-	}[o]
-	return func(a, b child) int {
-		by := 0
-		if value != nil {
-			by = cmp.Compare(value(&b), value(&a))
-		}
-		return cmp.Or(by, cmp.Compare(a.name, b.name))
-	}
 }
 
 // message returns the row. seconds is the time in which its use was counted.
@@ -273,5 +251,6 @@ func (c *child) message(seconds float64) *inspectpb.Child {
 		Reads:         c.use.Reads.message(seconds),
 		Writes:        c.use.Writes.message(seconds),
 		Watchers:      c.use.Watchers,
+		TopGrower:     c.use.Added.top(),
 	}
 }

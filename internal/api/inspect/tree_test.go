@@ -169,7 +169,7 @@ func TestSplit(t *testing.T) {
 	tr := &tree{newKeyspace(m.View(), []wire.Range{{}}, wire.Range{}), "/"}
 	var names []string
 	sum := weight{}
-	for _, c := range tr.split(tr.largest(""), tr.bytes) {
+	for _, c := range tr.largestRows() {
 		names = append(names, c.name)
 		sum = sum.plus(c.weight)
 	}

@@ -108,7 +108,7 @@ func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
 		return nil, err
 	}
 	if err := s.allow(ctx, access.Writes, func(c *access.Cost) {
-		c.Write(wire.One(wire.BytesString(p.Key)))
+		c.Put(&p)
 	}); err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (s *kvServer) deleteRange(ctx context.Context, body []byte) (any, error) {
 		return nil, err
 	}
 	if err := s.allow(ctx, access.Writes, func(c *access.Cost) {
-		c.Write(wire.ParseRange(d.Key, d.End))
+		c.Delete(wire.ParseRange(d.Key, d.End))
 	}); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 )
 
@@ -35,7 +36,7 @@ type Handler struct {
 	running  chan struct{}
 }
 
-// New returns the handler of a member. With readOnly, it refuses each request.
+// New returns the handler of a member. With readOnly, it refuses each change.
 func New(server *rpc.Server, readOnly bool) *Handler {
 	return &Handler{server, readOnly, make(chan struct{}, maxRunning)}
 }
@@ -57,7 +58,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) (result any, _ e
 	switch {
 	case run == nil:
 		return nil, status.Error(codes.NotFound, "Not Found")
-	case h.readOnly:
+	case h.readOnly && r.URL.Path != access.QueuePath+"count":
 		return nil, status.Error(codes.PermissionDenied,
 			"the member runs with --console read-only")
 	}
