@@ -5,6 +5,13 @@ import { signal } from "@preact/signals";
 export type Int64 = string | undefined;
 export const num = (n: Int64): number => Number(n ?? 0);
 
+// The codes of gRPC: cancelled, unknown, deadline exceeded, internal and unavailable.
+const outageCodes = [1, 2, 4, 13, 14];
+const refusedAsUnavailable = /^(etcdserver: (no leader|unhealthy cluster)|raft proposal dropped)/;
+
+/** codeOfStatus is for an answer without a code of gRPC. Below 500, HTTP has refused the request. */
+const codeOfStatus = (status: number) => (status === 404 ? 12 : status >= 502 ? 14 : status >= 500 ? 2 : 9);
+
 export class CallError extends Error {
   constructor(
     message: string,
@@ -36,9 +43,13 @@ export class CallError extends Error {
   get unreachable() {
     return this.code === 14;
   }
-  /** No answer tells what became of the request: a change may have been made. */
+  /**
+   * No answer tells what became of the request: a change may have been made. Each other error is a refusal. This is
+   * the rule of the Go client's OutcomeUnknown.
+   */
   get unanswered() {
-    return this.unreachable || this.timedOut;
+    if (this.fromMember && refusedAsUnavailable.test(this.message)) return false;
+    return outageCodes.includes(this.code) || this.message.includes("its answer is not known any more");
   }
 }
 
@@ -95,7 +106,7 @@ const bodyOf = async <T>(r: Response): Promise<T> => JSON.parse(await r.text().c
 
 async function failure(r: Response): Promise<CallError> {
   const text = await r.text();
-  let error = new CallError(text.trim() || r.statusText, r.status === 404 ? 12 : r.status >= 502 ? 14 : 2);
+  let error = new CallError(text.trim() || r.statusText, codeOfStatus(r.status));
   try {
     const body = JSON.parse(text);
     error = new CallError(body.message ?? text, body.code ?? error.code, typeof body.code === "number");
@@ -178,7 +189,7 @@ export async function v2<T>(path: string, init: RequestInit = {}, signal?: Abort
   const r = await request(`v2/${path}`, { ...init, signal: limited(signal) });
   if (r.ok) return bodyOf(r);
   const text = await r.text();
-  const code = r.status >= 500 ? 14 : r.status === 401 ? 7 : 2;
+  const code = r.status >= 500 ? 14 : r.status === 401 ? 7 : 9;
   try {
     const { message, cause } = JSON.parse(text);
     throw new CallError(cause ? `${message}: ${cause}` : message, r.status === 404 ? 5 : code);

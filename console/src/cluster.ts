@@ -1,6 +1,6 @@
 // What every page knows of the cluster, and whether the user may change it.
 import { computed, effect, signal } from "@preact/signals";
-import { type CallError, inspect, needsLogin, setToken, token } from "./api.ts";
+import { CallError, inspect, needsLogin, setToken, token } from "./api.ts";
 import { type Bytes, range, toBase64 } from "./bytes.ts";
 import { type Rights, covers, overlaps } from "./rights.ts";
 import type { AccessAnswer, ClusterReport } from "./types.ts";
@@ -29,13 +29,16 @@ export const mayWriteBelow = (prefix: Bytes) => has((r) => overlaps(r.writable, 
 export const mayReadAll = (prefix: Bytes) => has((r) => covers(r.readable, range(prefix)));
 
 const every = 2000;
+const lateAfter = 4000;
 const retry = () => 500 + Math.random() * 1500;
 let timer = 0;
 
 export async function refreshCluster(): Promise<void> {
   clearTimeout(timer);
+  // A frozen member keeps the connection open. The call may go on, but the last report no longer counts.
+  const late = setTimeout(() => (trouble.value ??= new CallError("the member does not answer", 14)), lateAfter);
   try {
-    report.value = await inspect<ClusterReport>("cluster");
+    report.value = await inspect<ClusterReport>("cluster").finally(() => clearTimeout(late));
     reportedAt.value = Date.now();
     trouble.value = undefined;
     if (!report.value.auth_enabled && token.value) setToken(""); // users were switched off

@@ -10,6 +10,14 @@ export function parseSize(text: string): number | undefined {
   return Number.isSafeInteger(bytes) ? bytes : undefined;
 }
 
+const units = ["TB", "TiB", "GB", "GiB", "MB", "MiB", "kB", "KiB"];
+
+/** exactSize writes bytes so that parseSize reads the same number: 50MB, 2GiB, 1234. */
+export function exactSize(bytes: number): string {
+  const texts = units.map((unit) => `${Math.floor(bytes / (parseSize(`1${unit}`) ?? 1))}${unit}`);
+  return texts.find((text) => parseSize(text) === bytes) ?? String(bytes);
+}
+
 const parseCount = (text: string) => (/^\d{1,15}$/.test(text.trim()) ? Number(text) : undefined);
 
 /** A field of a figure is empty for "none". It refuses 0, which one user reads as "nothing" and the member as "no limit". */

@@ -53,11 +53,12 @@ export const timeTick = (s: number): string =>
 export const minuteOf = (ms: number): string =>
   format("minute", (l) => new Intl.DateTimeFormat(l, { timeStyle: "short", hourCycle: "h23" })).format(ms);
 
-/** span formats a time between two moments in one unit: 41 s, 3 h, 12 d. */
+/** span formats a time between two moments in one unit: 41 s, 1.5 h, 12 d. */
 export function span(s: number): string {
   if (s < 120) return `${Math.round(s)} s`;
   if (s < 3600) return `${Math.round(s / 60)} min`;
-  return s < 172800 ? `${Math.round(s / 3600)} h` : `${Math.round(s / 86400)} d`;
+  const [n, unit] = s < 172800 ? [s / 3600, "h"] : [s / 86400, "d"];
+  return `${decimals(n < 10 ? 1 : 0).format(n)} ${unit}`;
 }
 
 /** clock is the time of a moment, with its date if that is not today. */

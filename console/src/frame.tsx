@@ -14,6 +14,7 @@ import {
   Undo2,
 } from "lucide-preact";
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { watchPointer } from "./aim.ts";
 import { needsLogin, token } from "./api.ts";
 import { type Page, available, pageOf, pages } from "./pages.ts";
 import {
@@ -94,6 +95,7 @@ function PageName({ of }: { of: Page }) {
 
 export function Frame() {
   useLayoutEffect(listenToKeys, []);
+  useLayoutEffect(watchPointer, []);
   const page = pageOf(route.value.page);
   const View = views[page] ?? Overview;
   const title = `${t.pages[page as Page] ?? "cairn"} · ${clusterName.value}`;

@@ -1,6 +1,7 @@
 // Loading of data for a view: the newest request wins, old data stays while new data is on its way, and a
 // hidden tab asks for nothing.
 import { useEffect, useRef, useState } from "preact/hooks";
+import { isAiming } from "./aim.ts";
 import type { CallError } from "./api.ts";
 
 export interface Loaded<T> {
@@ -23,20 +24,20 @@ export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, deps: unkn
     const stop = new AbortController();
     let timer = 0;
     let asked = 0;
-    const run = async () => {
+    const run = async (isPoll = false) => {
       clearTimeout(timer);
       const own = ++asked;
       const isNewest = () => own === asked && !stop.signal.aborted;
       let error: CallError | undefined;
       try {
         const data = await latest.current(stop.signal);
-        if (isNewest()) setState({ data, at: Date.now() });
+        if (isNewest() && !(isPoll && isAiming())) setState({ data, at: Date.now() });
       } catch (e) {
         error = e as CallError;
         if (isNewest()) setState((old) => (error?.denied ? { error, at: 0 } : { ...old, error }));
       }
       const pause = every || (error?.unreachable ? retryAfter : 0);
-      if (pause > 0 && isNewest() && !document.hidden) timer = window.setTimeout(run, pause);
+      if (pause > 0 && isNewest() && !document.hidden) timer = window.setTimeout(() => run(every > 0), pause);
       return !error;
     };
     const seen = () => {

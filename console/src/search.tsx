@@ -7,6 +7,7 @@ import { type Bytes, fromBase64, range, reveal, show, toText, typed } from "./by
 import { report } from "./cluster.ts";
 import { count } from "./format.ts";
 import { Dialog } from "./parts/dialog.tsx";
+import { doubtOf } from "./parts/none.tsx";
 import { explain, folder } from "./parts/small.tsx";
 import { address, route } from "./route.ts";
 import { t } from "./texts/texts.ts";
@@ -62,7 +63,8 @@ export function Search() {
   const stop = useRef<AbortController | undefined>(undefined);
   const list = useRef<HTMLUListElement>(null);
   const close = () => (searching.value = false);
-  const below = route.value.page === "keys" ? (route.value.params.p ?? "") : "";
+  const inV2 = route.value.page === "keys" && route.value.params.v === "2";
+  const below = route.value.page === "keys" && !inV2 ? (route.value.params.p ?? "") : "";
 
   useEffect(() => () => stop.current?.abort(), []);
   // At once: later, it would stop a search that Tab has begun for the new text.
@@ -127,6 +129,7 @@ export function Search() {
   const hits = deep ? deep.hits : text ? [...keyHits, ...instant(text)] : instant("");
   useLayoutEffect(() => void list.current?.children[active]?.scrollIntoView({ block: "nearest" }), [active]);
   const key = (e: KeyboardEvent) => {
+    if (e.isComposing) return; // the keys belong to an input method
     if (e.key === "ArrowDown") setActive(Math.max(0, Math.min(hits.length - 1, active + 1)));
     else if (e.key === "ArrowUp") setActive(Math.max(0, active - 1));
     else if (e.key === "Tab" && !e.shiftKey && text && !deep) searchDeep(below);
@@ -150,6 +153,7 @@ export function Search() {
         onInput={(e) => setText(e.currentTarget.value)}
         onKeyDown={key}
       />
+      {inV2 && <p class="warning">{t.searchSkipsV2}</p>}
       <ul class="hits" ref={list}>
         {hits.map((h, i) => (
           <li key={`${h.to} ${i}`}>
@@ -169,7 +173,7 @@ export function Search() {
         {deep && (
           <span class="quiet" role="status">
             {deep.prefix ? t.searchedBelow(show(deep.prefix)) : t.searchedAll} {deep.progress}
-            {deep.complete && hits.length === 0 && ` · ${t.nothingFound}`}
+            {deep.complete && hits.length === 0 && ` · ${doubtOf({ below: [deep.prefix] }) || t.nothingFound}`}
           </span>
         )}
         {deep?.prefix && (

@@ -105,6 +105,7 @@ export interface Child {
   bytes?: Int64;
   bytes_before?: Int64;
   growth_at_least?: boolean;
+  top_grower?: string;
   reads?: Rate;
   writes?: Rate;
   watchers?: Int64;

@@ -20,3 +20,10 @@ test("a count has only digits", () => {
     assert.throws(() => typedCount(text), /whole number/, text);
   }
 });
+
+test("a size is edited as it was typed, and an age is not rounded to the next hour", async () => {
+  const { exactSize, parseSize } = await load("figures.ts");
+  for (const text of ["50MB", "2GiB", "1500kB", "1234"]) assert.equal(exactSize(parseSize(text)), text);
+  const { span } = await load("format.ts");
+  assert.deepEqual([5400, 3600, 60 * 3600].map(span), ["1.5 h", "1 h", "2.5 d"]);
+});

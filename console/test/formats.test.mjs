@@ -61,6 +61,8 @@ test("a new value is checked in the format of the old one, or else in its own", 
   assert.equal(formatOfChange("k", '{"a": 1}')("oops"), "json");
   assert.equal(formatOfChange("k", "")('{"a": '), "json");
   assert.equal(formatOfChange("k", '{"a": 1}', "text")('{"a": '), "text");
+  assert.equal(formatOfChange("k.json", '{"a": 1}', "text")('{"a": '), "json");
+  assert.equal(formatOfChange("k", "")("名称: [a"), "yaml");
 });
 
 test("the ending of a key names the format of a broken or an empty value", () => {

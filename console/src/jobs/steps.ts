@@ -58,9 +58,7 @@ function transaction(part: Write[]) {
   };
 }
 
-// The codes of gRPC with which a member says that it has changed nothing.
-const [invalid, notFound, denied, exhausted, precondition, outOfRange, unauthenticated] = [3, 5, 7, 8, 9, 11, 16];
-const refusals = [invalid, notFound, denied, exhausted, precondition, outOfRange, unauthenticated];
+const [invalid, notFound, denied, exhausted] = [3, 5, 7, 8]; // codes of gRPC
 
 const isRateLimit = (e: CallError) => e.code === exhausted && /cairn: rate of |too many requests/.test(e.message);
 /** One key may be the cause: its size, its lease, or a permission. Then the others can go on. */
@@ -97,7 +95,7 @@ export async function writeAll(writes: Write[], tally: Tally, hold = (_: Write, 
   };
 
   const failed = async (part: Write[], e: unknown): Promise<void> => {
-    if (!(e instanceof CallError) || !refusals.includes(e.code)) {
+    if (!(e instanceof CallError) || e.unanswered) {
       tally.unknown += part.length;
       throw e;
     }

@@ -6,8 +6,9 @@ import { report } from "../cluster.ts";
 import { clock, count } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Filter } from "../parts/form.tsx";
+import { None } from "../parts/none.tsx";
 import { Scroll } from "../parts/scroll.tsx";
-import { Choice, Empty, KeyName, Load } from "../parts/small.tsx";
+import { Choice, KeyName, Load } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { AuditPage } from "../types.ts";
@@ -115,7 +116,7 @@ export function Audit() {
             {without.length > 0 && <p class="quiet">{t.withoutAudit(without.join(", "))}</p>}
             {missing.length > 0 && <p class="bad">{t.membersMissing(missing.join(", "))}</p>}
             {lines.length === 0 ? (
-              <Empty>{t.nothingFound}</Empty>
+              <None unknown={missing.length > 0}>{t.nothingFound}</None>
             ) : (
               <Scroll label={t.pages.audit}>
                 <table>
@@ -157,6 +158,10 @@ export function Audit() {
 /** callOf drops the service of a gRPC method. The methods of limits need it: they are only Set and Remove. */
 const callOf = ({ method }: Line) => method.replace(/^\/cairn\.(?=Limits\/)|^\/\w+\.[\w.]+\//, "");
 
+/** This refusal is how the console learns that it needs a sign-in. */
+const asksForSignIn = (line: Line) =>
+  line.method.endsWith("Inspect/Cluster") && line.error?.includes("user name is empty");
+
 function OneLine({ line }: { line: Line }) {
   return (
     <tr>
@@ -166,7 +171,12 @@ function OneLine({ line }: { line: Line }) {
       <td>{reveal(line.user || line.login || "–")}</td>
       <td title={line.method}>
         {callOf(line)}
-        {line.error && <span class="bad"> ! {reveal(line.error)}</span>}
+        {line.error &&
+          (asksForSignIn(line) ? (
+            <span class="quiet"> · {t.beforeSignIn}</span>
+          ) : (
+            <span class="bad"> ! {reveal(line.error)}</span>
+          ))}
         {line.reason && <q>{reveal(line.reason)}</q>}
       </td>
       <td class="subjects">

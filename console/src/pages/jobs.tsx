@@ -1,10 +1,14 @@
 // Jobs: the last run of each command of "cairn lock --once-per".
 import { fromText, reveal, toBase64 } from "../bytes.ts";
+import { editing, mayWrite } from "../cluster.ts";
 import { seconds, span } from "../format.ts";
+import { deleteKey, getKey } from "../kv.ts";
 import { useLoad } from "../load.ts";
+import { ask, tell } from "../parts/dialog.tsx";
+import { MayLack, None } from "../parts/none.tsx";
 import { Scroll } from "../parts/scroll.tsx";
-import { Empty, Load } from "../parts/small.tsx";
-import { ageOf, historyOf, Moment, Summary, Unknown } from "../programs/parts.tsx";
+import { Load } from "../parts/small.tsx";
+import { Act, ageOf, historyOf, Moment, Summary, Unknown } from "../programs/parts.tsx";
 import { causeOf, pt, wordFor } from "../programs/texts.ts";
 import { askView, byRank, type Job, troubledIn, type View } from "../programs/view.ts";
 import { route } from "../route.ts";
@@ -23,26 +27,25 @@ export function Jobs() {
       <header class="bar">
         <Below />
       </header>
-      <Load from={found}>{(view) => <List view={view} />}</Load>
+      <Load from={found}>{(view) => <List view={view} changed={found.refresh} />}</Load>
     </>
   );
 }
 
-function List({ view }: { view: View }) {
+function List({ view, changed }: { view: View; changed: () => void }) {
   if (!view.report) return <Unknown what="jobs" view={view} />;
   const troubled = troubledIn(view.report);
   const jobs = byRank(view.report.jobs, (job) => (troubled.has(job.name) ? 0 : 1));
-  if (jobs.length === 0 && !view.more) {
-    if (view.restricted) return <Empty>{`${pt.noneReadable} ${pt.restricted}`}</Empty>;
+  if (jobs.length === 0) {
     return (
-      <Empty>
+      <None hidden={view.restricted} cut={view.more}>
         {pt.noJobs} <code>cairn lock --once-per</code>
-      </Empty>
+      </None>
     );
   }
   return (
     <>
-      {view.restricted && <p class="quiet">{pt.restricted}</p>}
+      <MayLack hidden={view.restricted} />
       <Summary
         total={pt.jobs(jobs.length)}
         troubled={troubled.size}
@@ -61,11 +64,12 @@ function List({ view }: { view: View }) {
               <th>{pt.machine}</th>
               <th>{pt.lastSuccess}</th>
               <th class="n">{pt.period}</th>
+              <td />
             </tr>
           </thead>
           <tbody>
             {jobs.slice(0, mostJobs).map((job) => (
-              <Row key={job.name} job={job} now={view.now} />
+              <Row key={job.name} job={job} now={view.now} changed={changed} />
             ))}
           </tbody>
         </table>
@@ -74,7 +78,14 @@ function List({ view }: { view: View }) {
   );
 }
 
-function Row({ job, now }: { job: Job; now: number }) {
+async function remove(job: Job): Promise<void> {
+  const record = await getKey(fromText(job.name) + recordSuffix);
+  if (!(await ask(pt.removeJobQ(reveal(job.name)), pt.removeJobText(reveal(job.machine)), pt.remove, true))) return;
+  if ((await deleteKey(record)).now?.modified) tell(pt.jobHasRun, undefined, true);
+  else tell(t.done);
+}
+
+function Row({ job, now, changed }: { job: Job; now: number; changed: () => void }) {
   const name = fromText(job.name);
   const problems = [job.failed && pt.jobFailed, job.overdue && pt.overdue, job.hangs && pt.hangs].filter(Boolean);
   const runs = job.result === "running";
@@ -102,7 +113,7 @@ function Row({ job, now }: { job: Job; now: number }) {
         {runs && job.failed && <div class="quiet">{pt.runBefore(resultOf(job.last_failure ?? ""))}</div>}
       </td>
       <td class="n">{end ? durationOf(Math.max(0, end - Date.parse(job.started)) / 1000) : null}</td>
-      <td class="cut">{reveal(job.machine)}</td>
+      <td class="machine">{reveal(job.machine)}</td>
       <td class="word">{job.last_success ? when(job.last_success) : <span class="quiet">{pt.noSuccess}</span>}</td>
       <td class="n">
         {job.period_seconds ? (
@@ -113,6 +124,11 @@ function Row({ job, now }: { job: Job; now: number }) {
           <span class="quiet" title={pt.noPeriod}>
             {t.notKnown}
           </span>
+        )}
+      </td>
+      <td class="actions pinned">
+        {editing.value && !runs && mayWrite(name + recordSuffix) && (
+          <Act name={pt.remove} run={() => remove(job)} then={changed} />
         )}
       </td>
     </tr>

@@ -112,10 +112,12 @@ const Done = () => <span class="quiet">✓ {t.done}</span>;
 export function Joining({ r }: { r: ClusterReport }) {
   const params = joining();
   const members = r.members ?? [];
-  const fresh = members.find((m) => m.id === params.id);
+  const fresh = members.find((m) => m.id === params.id) ?? members.find((m) => !m.name && r.root);
   if (!fresh) return null;
-  const name = fresh.name || asName(params.name ?? fresh.id);
-  const old = members.find((m) => m.id === params.old);
+  // The cluster learns the name at the start. Until then, only the browser that has added the member knows it.
+  const own = fresh.id === params.id ? params : {};
+  const name = fresh.name || asName(own.name || fresh.id);
+  const old = members.find((m) => m.id === own.old);
   return (
     <section class="joining" aria-label={t.joining(name)}>
       <h2>{t.joining(name)}</h2>
@@ -125,14 +127,16 @@ export function Joining({ r }: { r: ClusterReport }) {
         </li>
         <li>
           {t.joinStart} {fresh.name ? <Done /> : <Command text={startCommand(name, fresh, members)} />}
+          {!fresh.name && !own.name && <p class="quiet">{t.joinNameUnknown(name)}</p>}
           {!fresh.name && <ClusterAdd name={name} url={fresh.peer_urls?.[0] ?? ""} />}
         </li>
         <li>
           {t.joinVotes} {!fresh.learner && <Done />}
         </li>
-        {params.old && (
+        {own.old && (
           <li>
             {t.joinLeaves} {old ? !fresh.learner && mayChange(r) && <Remove m={old} r={r} /> : <Done />}
+            {old && !fresh.learner && !mayChange(r) && <strong>{t.joinRemoveYourself(nameOf(old))}</strong>}
           </li>
         )}
       </ol>

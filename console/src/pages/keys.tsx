@@ -153,6 +153,8 @@ function KeyTree({ prefix, sep, chosen, onFolder }: KeyTreeProps) {
     const at = n.name.lastIndexOf(sep, n.name.length - 1 - (n.is_key ? 0 : sep.length));
     return n.name.slice(at < 0 ? 0 : at + sep.length) || n.name;
   };
+  // A large folder is loaded from its start, so a key that a link or the search has chosen may have no row yet.
+  const isBeyond = !nodes.some((n) => n.name === chosen) && nodes.some((n) => n.more && chosen?.startsWith(n.name));
   if (!tree.loaded && tree.error) return <Failure error={tree.error} again={() => tree.refresh()} />;
   return (
     <>
@@ -164,6 +166,11 @@ function KeyTree({ prefix, sep, chosen, onFolder }: KeyTreeProps) {
         folder={folder}
         onWhole={() => setAt(undefined)}
       />
+      {chosen && isBeyond && (
+        <p class="summary">
+          <a href={address("keys", { ...route.value.params, p: chosen })}>{t.showChosenKey}</a>
+        </p>
+      )}
       {tree.loaded && nodes.length === 0 ? (
         <Nothing prefix={prefix} />
       ) : (

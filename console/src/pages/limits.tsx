@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { call, inspect, num } from "../api.ts";
 import { type Bytes, asName, fromBase64, range, show, toBase64, typed } from "../bytes.ts";
 import { editing, mayEdit, setEditing } from "../cluster.ts";
-import { parseSize } from "../figures.ts";
+import { exactSize, parseSize } from "../figures.ts";
 import { count, percentOf, size } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { ask, tell } from "../parts/dialog.tsx";
@@ -139,6 +139,7 @@ async function doubtAbout(rule: Rule, old: Rule | undefined): Promise<string> {
   }
   const now = await inspect<KeysPage>("keys", { ...range(name), limit: 1 });
   const [keys, bytes] = [num(now.count), num(now.bytes)];
+  if (!old && name && keys === 0) return t.limitOfNoKeys(show(name));
   const isPast = (f: "maxKeys" | "maxBytes", used: number) => rule[f] !== old?.[f] && used > (rule[f] ?? used);
   if (isPast("maxKeys", keys)) return t.limitIsPast(t.keyCount(count(keys)));
   return isPast("maxBytes", bytes) ? t.limitIsPast(size(bytes)) : "";
@@ -184,7 +185,12 @@ function LimitForm({ wanted, rules, onClose, onSaved }: LimitFormProps) {
   const target = targetOf(form.values);
   const isChosen = fixed || kind === "all" || target.name;
   const old = isChosen ? ruleOf(rules, target) : undefined;
-  const present = Object.fromEntries(figuresOf(target).map((f) => [f, String(old?.[f] ?? "")]));
+  const present = Object.fromEntries(
+    figuresOf(target).map((f) => [
+      f,
+      f === "maxBytes" && old?.maxBytes ? exactSize(old.maxBytes) : String(old?.[f] ?? ""),
+    ]),
+  );
   const shown = { ...form, values: { ...present, ...form.values } };
   const isPrefix = target.kind === "prefix";
   return (

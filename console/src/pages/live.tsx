@@ -2,12 +2,13 @@
 import { signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type CallError, call, follow, inspect, num } from "../api.ts";
-import { type Bytes, fromBase64, range, toBase64 } from "../bytes.ts";
+import { type Bytes, fromBase64, range, reveal, show, toBase64 } from "../bytes.ts";
 import { editing, mayWrite, rights } from "../cluster.ts";
 import { clock, count, rate, size, span } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { ask, tell } from "../parts/dialog.tsx";
 import { Filter, tellNotChanged } from "../parts/form.tsx";
+import { MayLack, None } from "../parts/none.tsx";
 import { Scroll } from "../parts/scroll.tsx";
 import { Empty, Failure, KeyName, Load, Tabs } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
@@ -75,7 +76,9 @@ export function WatcherTable({ of }: { of: { key?: Bytes; prefix?: Bytes } }) {
             {missing.length > 0 && <span class="bad"> {t.membersMissing(missing.join(", "))}</span>}
           </p>
           {watchers.length === 0 ? (
-            <Empty>{t.nobodyWatches}</Empty>
+            <None below={of.key === undefined ? [of.prefix ?? ""] : undefined} unknown={missing.length > 0}>
+              {t.nobodyWatches}
+            </None>
           ) : (
             <Scroll label={t.watchers}>
               <table>
@@ -98,8 +101,12 @@ export function WatcherTable({ of }: { of: { key?: Bytes; prefix?: Bytes } }) {
                       <td class="mono">{w.address || "–"}</td>
                       <td>{w.member}</td>
                       <td class="n">{w.since ? span(Date.now() / 1000 - num(w.since)) : "–"}</td>
-                      {!newest && <td class="n">{count(num(w.delivered))}</td>}
-                      <td>{newest && w.delivery ? <Delivery of={w.delivery} /> : <Lag of={w} />}</td>
+                      {!newest && (
+                        <td class="n">
+                          {t.revision} {num(w.delivered)}
+                        </td>
+                      )}
+                      <td class="word">{newest && w.delivery ? <Delivery of={w.delivery} /> : <Lag of={w} />}</td>
                     </tr>
                   ))}
                 </tbody>
@@ -141,14 +148,29 @@ export function LeaseLink({ id }: { id: string }) {
 const mayEnd = ({ keys = [] }: Lease) =>
   rights.value?.root || (keys.length > 0 && keys.every((key) => mayWrite(fromBase64(key))));
 
+const Ending = ({ of: { owner, keys = [], key_count } }: { of: Lease }) => (
+  <>
+    <p>
+      {t.owner}: {owner ? reveal(owner) : t.notKnown} · {t.keyCount(count(num(key_count)))}
+    </p>
+    <ul class="plain mono names" hidden={keys.length === 0}>
+      {keys.map((key) => (
+        <li key={key}>{show(fromBase64(key))}</li>
+      ))}
+      {num(key_count) > keys.length && <li class="quiet">{t.others(num(key_count) - keys.length)}</li>}
+    </ul>
+    <p>{t.endLeaseText}</p>
+  </>
+);
+
 function Leases({ prefix, id }: { prefix: Bytes; id?: string }) {
   const valid = !id || /^[0-9a-f]{1,16}$/i.test(id);
   const body = id && valid ? { id: idOf(id) } : { ...(prefix && range(prefix)), limit: 200 };
   const found = useLoad((signal) => inspect<LeasesPage>("leases", body, signal), [prefix, id], every);
-  const end = async (lease: string) => {
-    if (!(await ask(t.endLeaseQ(hexOf(lease)), t.endLeaseText, t.endLease, true))) return;
+  const end = async (lease: Lease) => {
+    if (!(await ask(t.endLeaseQ(hexOf(lease.id)), <Ending of={lease} />, t.endLease, true))) return;
     try {
-      await call("v3/lease/revoke", { ID: lease });
+      await call("v3/lease/revoke", { ID: lease.id });
       tell(t.done);
     } catch (e) {
       tellNotChanged(e);
@@ -163,8 +185,10 @@ function Leases({ prefix, id }: { prefix: Bytes; id?: string }) {
             {id ? <a href={address("live/leases")}>{t.allLeases}</a> : t.leasesFound(num(all))}
             {leases.length < num(all) && ` · ${t.firstShown(count(leases.length))}`}
           </p>
+          {/* A lease is shown only to those who may read all its keys, wherever they are. */}
+          {leases.length > 0 && !id && <MayLack below={[""]} />}
           {leases.length === 0 ? (
-            <Empty>{id ? t.leaseEnded : t.noLeases}</Empty>
+            <None below={[""]}>{id ? t.leaseEnded : t.noLeases}</None>
           ) : (
             <Scroll label={t.leases}>
               <table>
@@ -201,9 +225,9 @@ function Leases({ prefix, id }: { prefix: Bytes; id?: string }) {
                           ))}
                           {num(l.key_count) > 3 && <span class="quiet">{t.others(num(l.key_count) - 3)}</span>}
                         </td>
-                        <td>
+                        <td class="actions pinned">
                           {editing.value && mayEnd(l) && (
-                            <button type="button" class="link" onClick={() => end(l.id)}>
+                            <button type="button" class="link" onClick={() => end(l)}>
                               {t.endLease}
                             </button>
                           )}
@@ -234,7 +258,7 @@ function Happening({ of }: { of: Change }) {
 function Events({ prefix }: { prefix: Bytes }) {
   const [changes, setChanges] = useState<Change[]>([]);
   const [error, setError] = useState<CallError | undefined>();
-  const [pace, setPace] = useState({ perSecond: 0, merged: false });
+  const [pace, setPace] = useState({ perSecond: 0, all: 0 });
   const waiting = useRef<Change[]>([]);
   useEffect(() => {
     let ended = new AbortController();
@@ -243,20 +267,19 @@ function Events({ prefix }: { prefix: Bytes }) {
     let retry = 0;
     let hidden = 0;
     const batches: { at: number; count: number }[] = [];
-    let merged = false;
+    let all = 0; // changes since the page was opened
     // Batches only fill a list, and a timer shows it. Otherwise a slow browser would never do anything else.
     const take = (b: EventBatch) => {
       const now = Date.now();
       next = num(b.revision) + 1;
       batches.push({ at: now, count: num(b.count) });
-      const shown = b.changes?.length ?? 0;
-      merged = num(b.count) > shown;
+      all += num(b.count);
       waiting.current = [...[...(b.changes ?? [])].reverse(), ...waiting.current].slice(0, keptChanges);
     };
     const timer = setInterval(() => {
       while (batches.length > 0 && batches[0].at < Date.now() - 5000) batches.shift();
       const perSecond = batches.reduce((n, x) => n + x.count, 0) / 5;
-      setPace((old) => (old.perSecond === perSecond && old.merged === merged ? old : { perSecond, merged }));
+      setPace((old) => (old.perSecond === perSecond && old.all === all ? old : { perSecond, all }));
       if (!paused.value) setChanges(waiting.current);
       if (batches.length > 0) setError(undefined);
     }, showEvery);
@@ -297,14 +320,16 @@ function Events({ prefix }: { prefix: Bytes }) {
   return (
     <>
       <p class="summary">
-        {t.changesPerSecond(rate(pace.perSecond))} · {pace.merged ? t.newestShown : t.allShown}
+        {t.changesPerSecond(rate(pace.perSecond))} ·{" "}
+        {pace.all > changes.length ? t.someShown(count(changes.length), count(pace.all)) : t.allShown}
         <button type="button" aria-pressed={paused.value} onClick={toggle}>
           {paused.value ? t.goOn : t.pause}
         </button>
       </p>
       {error && <Failure error={error} />}
+      <MayLack below={[prefix]} />
       {changes.length === 0 ? (
-        <Empty>{t.nothingYet}</Empty>
+        pace.all === 0 && !error && <Empty>{t.nothingYet}</Empty>
       ) : (
         <Scroll label={t.events}>
           <table class="events">

@@ -1,22 +1,30 @@
 // Locks and elections: who holds, who waits, and who leads.
 import { Crown, Lock } from "lucide-preact";
 import { inspect, num } from "../api.ts";
-import { fromBase64, range, reveal } from "../bytes.ts";
+import { fromBase64, fromText, range, reveal, toBase64 } from "../bytes.ts";
 import { useLoad } from "../load.ts";
+import { MayLack, None } from "../parts/none.tsx";
 import { Scroll } from "../parts/scroll.tsx";
-import { Empty, Load } from "../parts/small.tsx";
+import { Load } from "../parts/small.tsx";
 import { pt } from "../programs/texts.ts";
-import { mostGroups } from "../programs/view.ts";
+import { askView, mostGroups } from "../programs/view.ts";
 import { address, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { Group, GroupsPage, Participant } from "../types.ts";
 import { every, GroupName, LeaseId, Remarks, shownOf, TimeLeft } from "./groups.tsx";
 import { Below } from "./live.tsx";
 
+/** Machines has the machine of each holder of a job, by its key in base64. */
+type Machines = Map<string, string>;
+
 export function Locks() {
   const prefix = route.value.params.p ?? "";
   const request = { ...range(prefix), limit: mostGroups };
   const found = useLoad((signal) => inspect<GroupsPage>("locks", request, signal), [prefix], every);
+  // The key of a lock has no machine. The record of its job has.
+  const ofJobs = { prefix: toBase64(prefix.slice(0, prefix.lastIndexOf("/") + 1)), only: "jobs" };
+  const jobs = useLoad((signal) => askView(ofJobs, signal), [prefix], every).data?.report?.jobs ?? [];
+  const machines: Machines = new Map(jobs.map((job) => [toBase64(fromText(job.holder ?? "")), job.machine]));
   return (
     <>
       <header class="bar">
@@ -26,8 +34,15 @@ export function Locks() {
       <Load from={found}>
         {({ groups = [], more }) => (
           <>
-            {more && <p class="summary">{pt.moreGroups}</p>}
-            {groups.length === 0 ? <Empty>{pt.noLocks}</Empty> : <Table groups={groups} />}
+            {groups.length > 0 && more && <p class="summary">{pt.moreGroups}</p>}
+            {groups.length > 0 && <MayLack below={[prefix]} />}
+            {groups.length === 0 ? (
+              <None below={[prefix]} cut={more}>
+                {pt.noLocks}
+              </None>
+            ) : (
+              <Table groups={groups} machines={machines} />
+            )}
           </>
         )}
       </Load>
@@ -35,7 +50,7 @@ export function Locks() {
   );
 }
 
-const Table = ({ groups }: { groups: Group[] }) => (
+const Table = ({ groups, machines }: { groups: Group[]; machines: Machines }) => (
   <Scroll label={pt.locksAndElections}>
     <table class="groups">
       <thead>
@@ -47,18 +62,19 @@ const Table = ({ groups }: { groups: Group[] }) => (
           <th class="n">{t.left}</th>
           <th>{t.lease}</th>
           <th>{t.owner}</th>
+          <th>{pt.machine}</th>
         </tr>
       </thead>
       {groups.map((g) => (
         <tbody key={g.name}>
-          <Rows group={g} />
+          <Rows group={g} machines={machines} />
         </tbody>
       ))}
     </table>
   </Scroll>
 );
 
-function Rows({ group }: { group: Group }) {
+function Rows({ group, machines }: { group: Group; machines: Machines }) {
   const name = fromBase64(group.name);
   const rows = shownOf(name, group.participants ?? []);
   const holders = rows.filter((p) => p.state !== "WAITING").length;
@@ -77,13 +93,14 @@ function Rows({ group }: { group: Group }) {
             <LeaseId of={p} />
           </td>
           <td>{p.owner ? reveal(p.owner) : null}</td>
+          <td class="machine">{reveal(machines.get(p.key ?? "") ?? "")}</td>
         </tr>
       ))}
       <Remarks
         name={name}
         ambiguous={group.ambiguous}
         rest={num(group.count) - rows.length}
-        columns={7}
+        columns={8}
         other="services"
       />
     </>

@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { call, callWith } from "../api.ts";
 import { show } from "../bytes.ts";
-import { editing, refreshCluster } from "../cluster.ts";
+import { editing, refreshCluster, report } from "../cluster.ts";
 import { ask, tell } from "../parts/dialog.tsx";
 import { tellNotChanged } from "../parts/form.tsx";
 import type { Action } from "../parts/small.tsx";
@@ -27,23 +27,27 @@ const idOf = (m: Member) => BigInt(`0x${m.id}`).toString();
 
 const settleWithin = 15_000;
 
-/** onceWell repeats a refused change: a member must be connected for 5 s before the others count it. */
-export async function onceWell<T>(send: () => Promise<T>, wanted = () => true): Promise<T> {
+/**
+ * onceWell repeats a refused change: a member must be connected for 5 s before the others count it. While another
+ * member than the one that leaves is down, the refusal is final.
+ */
+export async function onceWell<T>(send: () => Promise<T>, wanted = () => true, leaves?: Member): Promise<T> {
+  const isOneDown = () => report.value?.members?.some((m) => m.error && !m.learner && m.id !== leaves?.id);
   for (const end = Date.now() + settleWithin; ;) {
     try {
       return await send();
     } catch (e) {
-      if (!/unhealthy cluster/.test((e as Error).message) || Date.now() > end) throw e;
+      if (!/unhealthy cluster/.test((e as Error).message) || Date.now() > end || isOneDown()) throw e;
       await new Promise((r) => setTimeout(r, 1000));
       if (!wanted()) throw e;
     }
   }
 }
 
-async function run(agreed: Promise<boolean>, send: () => Promise<unknown>): Promise<void> {
+async function run(agreed: Promise<boolean>, send: () => Promise<unknown>, leaves?: Member): Promise<void> {
   if (!(await agreed)) return;
   try {
-    await onceWell(send);
+    await onceWell(send, undefined, leaves);
     tell(t.done);
   } catch (e) {
     tellNotChanged(e);
@@ -68,8 +72,10 @@ export async function remove(m: Member, r: ClusterReport): Promise<void> {
   const rest = (r.members ?? []).filter((o) => o.id !== m.id && !o.learner);
   const alive = rest.filter((o) => !o.error).length;
   const text = m.learner || alive > rest.length / 2 ? t.removeText(rest.length) : t.removeUnsafe(alive, rest.length);
-  return run(ask(t.removeQ(nameOf(m)), text, t.removeVerb(nameOf(m)), true), () =>
-    call("v3/cluster/member/remove", { ID: idOf(m) }),
+  return run(
+    ask(t.removeQ(nameOf(m)), text, t.removeVerb(nameOf(m)), true),
+    () => call("v3/cluster/member/remove", { ID: idOf(m) }),
+    m,
   );
 }
 

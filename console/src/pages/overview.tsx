@@ -201,7 +201,7 @@ function Figures({ r, members, hour }: { r: ClusterReport; members: Member[]; ho
       <Figure name={t.keys} value={count(num(r.keys))} />
       <Figure name={t.database} value={size(num(own?.db_size))} unit={used >= 1 ? t.ofQuota(Math.round(used)) : ""} />
       <Figure name={t.watchers} value={count(total("watchers"))} />
-      <Figure name={t.leases} value={count(num(r.leases))} />
+      <Figure name={t.leases} value={count(num(r.leases))} unit={r.root ? "" : t.ofAllUsers} />
       <Figure name={t.clients} value={count(total("clients"))} />
     </section>
   );
@@ -264,7 +264,7 @@ function MemberRow({ m, r, tls, color }: { m: Member; r: ClusterReport; tls: boo
         <br />
         {m.id}
       </td>
-      <td>
+      <td class="pinned">
         <Menu label={t.actionsOf(nameOf(m))} actions={actions(m, r)} />
       </td>
     </tr>

@@ -6,6 +6,7 @@ import { available } from "../pages.ts";
 import { type Bytes, fromBase64, reveal, show, toBase64 } from "../bytes.ts";
 import { count, growth, percentOf, rate, size, span } from "../format.ts";
 import { useLoad } from "../load.ts";
+import { MayLack, None } from "../parts/none.tsx";
 import { Scroll } from "../parts/scroll.tsx";
 import { Choice, Empty, Load, NoKeys, Share, Tabs, Time } from "../parts/small.tsx";
 import { address, change, go, route } from "../route.ts";
@@ -126,6 +127,7 @@ function Shares({ page, now, order, wanted, sep }: SharesProps) {
         <NoKeys prefix={route.value.params.p ?? ""} />
       </Empty>
     );
+  const prefix = route.value.params.p ?? "";
   const since = num(order === "reads" || order === "writes" ? page.rates_since : page.sizes_since);
   const young = since > 0 && now - since < wanted;
   const top = entries.filter((e) => !e.rest).sort((a, b) => amounts[order](b) - amounts[order](a))[0];
@@ -144,10 +146,13 @@ function Shares({ page, now, order, wanted, sep }: SharesProps) {
           {(page.missing ?? []).length > 0 && <span class="bad">{t.membersMissing(page.missing!.join(", "))}</span>}
         </p>
       )}
+      {whole > 0 && <MayLack below={[prefix]} />}
       {whole > 0 ? (
         <Tiles entries={entries} order={order} over={over} />
       ) : (
-        <Empty>{t.nothingOf(t.orders[order])}</Empty>
+        <None below={[prefix]} unknown={order !== "size" && order !== "growth" && !!page.missing?.length}>
+          {t.nothingOf(t.orders[order])}
+        </None>
       )}
       {top && share >= 50 && entries.length > 1 && (
         <p class="sentence">
@@ -276,9 +281,11 @@ const perSecond = (r?: Rate) => {
   );
 };
 
-/** topUser names the reader only if the page is about reads, or nobody writes: it must not pass for the writer. */
-const topUser = (e: Entry, order: By) =>
-  (order === "reads" || (order !== "writes" && !e.writes?.per_second) ? e.reads : e.writes)?.top_user ?? "";
+/** topUser names who makes the figure of the order. Who writes most often may add no byte. */
+function topUser(e: Entry, order: By): string {
+  if (order === "size" || order === "growth") return e.top_grower ?? "";
+  return order === "watchers" ? "" : (e[order]?.top_user ?? "");
+}
 
 function Table({ entries, order, over, sep }: { entries: Entry[]; order: By; over: number; sep: Bytes }) {
   const [held, setHeld] = useState<Bytes[] | undefined>(); // the order while somebody points at the table
@@ -304,7 +311,9 @@ function Table({ entries, order, over, sep }: { entries: Entry[]; order: By; ove
                 </button>
               </th>
             ))}
-            {withUsers && <th>{t.mostlyBy}</th>}
+            {withUsers && (
+              <th title={t.inLastMinute}>{order === "size" || order === "growth" ? t.addedBy : t.mostlyBy}</th>
+            )}
             <td />
           </tr>
         </thead>

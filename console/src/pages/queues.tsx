@@ -1,11 +1,22 @@
 // Queues: the counts of each one, and the tasks of the one that the address names.
-import { asName, type Bytes, fromText, reveal, toBase64 } from "../bytes.ts";
+import { asName, type Bytes, fromText, reveal, show, toBase64 } from "../bytes.ts";
 import { count } from "../format.ts";
 import { useLoad } from "../load.ts";
+import { MayLack, None } from "../parts/none.tsx";
 import { Scroll } from "../parts/scroll.tsx";
 import { Empty, folder, Load } from "../parts/small.tsx";
 import { Act, ageOf, Moment, Summary, Unknown } from "../programs/parts.tsx";
-import { keyOf, mayPause, mayRetry, pause, resume, retry } from "../programs/queueactions.ts";
+import {
+  contentsOf,
+  keyOf,
+  mayPause,
+  mayRemove,
+  mayRetry,
+  pause,
+  remove,
+  resume,
+  retry,
+} from "../programs/queueactions.ts";
 import { causeOf, pt } from "../programs/texts.ts";
 import { askView, byRank, type Queue, type Task, troubledIn, type View } from "../programs/view.ts";
 import { address, route } from "../route.ts";
@@ -26,7 +37,7 @@ export const Queues = () => <Page key={route.value.params.name} name={route.valu
 
 function Page({ name }: { name?: Bytes }) {
   const prefix = route.value.params.p ?? "";
-  const request = name ? { queue: toBase64(name) } : { prefix: toBase64(prefix), only: "queues" };
+  const request = name ? { queue: toBase64(name), texts: true } : { prefix: toBase64(prefix), only: "queues" };
   const found = useLoad((signal) => askView(request, signal), [prefix], every);
   const changed = found.refresh;
   return (
@@ -45,12 +56,16 @@ function Page({ name }: { name?: Bytes }) {
 function List({ view, changed }: Props) {
   const troubled = troubledIn(view.report);
   const queues = byRank(view.report?.queues ?? [], (q) => (troubled.has(q.name) ? 0 : q.paused ? 1 : 2));
-  if (queues.length === 0 && !view.more) {
-    return <Empty>{view.restricted ? `${pt.noneReadable} ${pt.restricted}` : pt.noQueues}</Empty>;
+  if (queues.length === 0) {
+    return (
+      <None hidden={view.restricted} cut={view.more}>
+        {pt.noQueues}
+      </None>
+    );
   }
   return (
     <>
-      {view.restricted && <p class="quiet">{pt.restricted}</p>}
+      <MayLack hidden={view.restricted} />
       <Summary
         total={pt.queues(queues.length)}
         troubled={troubled.size}
@@ -116,7 +131,7 @@ function QueueRow({ queue, view, changed }: Props & { queue: Queue }) {
       <td class="n">{figure(queue.backoff)}</td>
       <td class={queue.failed > 0 ? "n bad" : "n"}>{figure(queue.failed)}</td>
       <td class="n">{queue.oldest && ageOf(queue.oldest, view.now)}</td>
-      <td class="n">
+      <td class="actions pinned">
         {mayPause(name) && (
           <Act
             name={queue.paused ? pt.resume : pt.pause}
@@ -124,14 +139,32 @@ function QueueRow({ queue, view, changed }: Props & { queue: Queue }) {
             then={changed}
           />
         )}
+        {mayRemove(name) && <Act name={pt.remove} run={() => remove(name)} then={changed} />}
       </td>
     </tr>
   );
 }
 
-function One({ name, view, changed }: Props & { name: Bytes }) {
+/** Idle is for a name that the view leaves out: an empty queue, or no queue at all. */
+function Idle({ name, view, changed }: Props & { name: Bytes }) {
+  const found = useLoad((signal) => contentsOf(name, signal), [name], every);
   const none = { name: asName(name), waiting: 0, taken: 0, backoff: 0, failed: 0, paused: false };
-  const queue: Queue = view.report?.queues[0] ?? none; // the view leaves out an empty queue
+  if (found.error?.notFound) return <Empty>{pt.noSuchQueue(show(name))}</Empty>;
+  return (
+    <Load from={found}>
+      {() => (
+        <>
+          <Counts queues={[none]} view={view} changed={changed} />
+          <Empty>{pt.noTasks}</Empty>
+        </>
+      )}
+    </Load>
+  );
+}
+
+function One({ name, view, changed }: Props & { name: Bytes }) {
+  const queue = view.report?.queues[0];
+  if (!queue) return <Idle name={name} view={view} changed={changed} />;
   if (!view.tasks) return <p class="warning">{pt.tasksUnknown}</p>;
   const tasks = byRank(view.tasks, (task) => stateOrder.indexOf(task.state));
   const rest = queue.waiting + queue.taken + queue.backoff + queue.failed - tasks.length;
@@ -180,10 +213,11 @@ function TaskRow({ queue, task, view, changed }: Props & { queue: Bytes; task: T
         <a class="key" href={address("keys", { p: folder(key), k: key })}>
           {task.id}
         </a>
+        {task.text && <div class="mono excerpt">{reveal(task.text)}</div>}
       </td>
       <td class={task.state === "failed" ? "word bad" : "word"}>{pt.taskStates[task.state]}</td>
       <td class="n">{task.added && ageOf(task.added, view.now)}</td>
-      <td class="cut">
+      <td class="machine">
         {task.state === "taken" && (claim?.worker ? reveal(claim.worker) : t.notKnown)}
         {claim?.time && <span class="quiet"> · {ageOf(claim.time, view.now)}</span>}
       </td>
@@ -193,7 +227,7 @@ function TaskRow({ queue, task, view, changed }: Props & { queue: Bytes; task: T
         {failure?.worker && <span class="quiet"> · {reveal(failure.worker)}</span>}
         {failure?.time && <span class="quiet"> · {pt.ago(ageOf(failure.time, view.now))}</span>}
       </td>
-      <td class="n">
+      <td class="actions pinned">
         {mayRetry(queue, task) && <Act name={pt.retry} run={() => retry(queue, [task])} then={changed} />}
       </td>
     </tr>

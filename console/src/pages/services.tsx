@@ -1,9 +1,10 @@
 // Services: the instances with their states, also those that have ended lately, and the marks that drain them.
 import { type Bytes, fromText, reveal } from "../bytes.ts";
-import { editing, mayReadAll, mayWrite } from "../cluster.ts";
+import { editing, mayReadAll, mayWrite, rights } from "../cluster.ts";
 import { useLoad } from "../load.ts";
+import { None } from "../parts/none.tsx";
 import { Scroll } from "../parts/scroll.tsx";
-import { Empty, Load } from "../parts/small.tsx";
+import { Load } from "../parts/small.tsx";
 import { Halted } from "../programs/halt.tsx";
 import { Act, historyOf, Moment, Summary } from "../programs/parts.tsx";
 import * as actions from "../programs/serviceactions.tsx";
@@ -35,13 +36,14 @@ export function Services() {
 function List({ view, prefix, changed }: { view: ServicesView; prefix: Bytes; changed: () => void }) {
   const { troubled, more, doubt } = view;
   const services = byRank(view.services, (s) => (troubled.has(s.name) ? 0 : 1));
-  const restricted = !mayReadAll(prefix) || !mayReadAll(actions.recordRoot + prefix);
+  const below = [prefix, actions.recordRoot + prefix];
+  const restricted = !!rights.value && !below.every(mayReadAll);
   if (services.length === 0 && !more && !doubt) {
     return (
-      <Empty>
-        {restricted ? pt.noneReadable : pt.noServices}
+      <>
+        <None below={below}>{pt.noServices}</None>
         {prefix && <Similar typed={prefix} />}
-      </Empty>
+      </>
     );
   }
   return (

@@ -138,6 +138,8 @@ function Question({ kind, prefix }: { kind: Kind; prefix: Bytes }) {
       throw e;
     });
   });
+  const to = typed(form.values.to);
+  const doubt = to === "" ? t.toTheRoot : prefix.endsWith("/") && !to.endsWith("/") && t.lacksSlash;
   return (
     <FormDialog of={form} title={title} verb={verb} bad={kind === "delete"} disabled={keys === 0} onClose={close}>
       <Load from={first}>
@@ -149,7 +151,10 @@ function Question({ kind, prefix }: { kind: Kind; prefix: Bytes }) {
             </p>
             <ul class="plain mono names">
               {rows.map((r) => (
-                <li key={r.key}>{show(fromBase64(r.key))}</li>
+                <li key={r.key}>
+                  {show(fromBase64(r.key))}
+                  {kind !== "delete" && to !== prefix && <b> → {show(to + fromBase64(r.key).slice(prefix.length))}</b>}
+                </li>
               ))}
               {keys > rows.length && <li class="quiet">{t.others(keys - rows.length)}</li>}
             </ul>
@@ -159,7 +164,14 @@ function Question({ kind, prefix }: { kind: Kind; prefix: Bytes }) {
       {kind === "delete" ? (
         <p class="text quiet">{t.deleteKeysText}</p>
       ) : (
-        <Field of={form} name="to" label={t.newPrefix} class="mono" autofocus />
+        <Field
+          of={form}
+          name="to"
+          label={t.newPrefix}
+          class="mono"
+          autofocus
+          hint={doubt && <span class="warn">{doubt}</span>}
+        />
       )}
     </FormDialog>
   );

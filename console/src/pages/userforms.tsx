@@ -41,22 +41,31 @@ async function add<V extends { name: string }>(path: string, now: V, unanswered:
   });
 }
 
+function checkTypedTwice({ password, again }: { password: string; again: string }): void {
+  if (password !== again) throw new Error(t.typedDifferently);
+}
+
+const userOf = ({ name, password }: { name: string; password: string }) => ({ name, password });
+
 export function AddUser({ users, ...ends }: Ends & { users: string[] }) {
   const [taken] = useState(users);
-  const form = useForm("add-user", { name: "", password: "" }, async (now, unanswered) => {
-    await add("user/add", now, unanswered, taken);
+  const form = useForm("add-user", { name: "", password: "", again: "" }, async (now, unanswered) => {
+    checkTypedTwice(now);
+    await add("user/add", userOf(now), unanswered.map(userOf), taken);
     finish(ends);
   });
   return (
     <FormDialog of={form} title={t.addUser} verb={t.addUser} onClose={ends.onClose}>
       <Field of={form} name="name" label={t.user} required autofocus />
       <Field of={form} name="password" label={t.password} type="password" autocomplete="new-password" required />
+      <Field of={form} name="again" label={t.typeAgain} type="password" autocomplete="new-password" required />
     </FormDialog>
   );
 }
 
 export function ChangePassword({ user, ...ends }: Ends & { user: string }) {
-  const form = useForm("password", { password: "" }, async ({ password }) => {
+  const form = useForm("password", { password: "", again: "" }, async ({ password, again }) => {
+    checkTypedTwice({ password, again });
     await changeAuth("user/changepw", { name: user, password });
     finish(ends);
   });
@@ -71,6 +80,7 @@ export function ChangePassword({ user, ...ends }: Ends & { user: string }) {
         required
         autofocus
       />
+      <Field of={form} name="again" label={t.typeAgain} type="password" autocomplete="new-password" required />
     </FormDialog>
   );
 }

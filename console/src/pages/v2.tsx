@@ -18,6 +18,17 @@ import { Versions } from "./versions.tsx";
 
 const shownAtMost = 10_000;
 
+const keysIn = (node: Node): number => (node.dir ? (node.nodes ?? []).reduce((n, child) => n + keysIn(child), 0) : 1);
+
+/** contentsOf says what the deletion of a directory takes along. */
+async function contentsOf(directory: Node): Promise<string> {
+  const listed = await v2<{ node: Node }>(`${nodeURL(directory.key ?? "/")}?recursive=true`).then(
+    ({ node }) => count(keysIn(node)),
+    () => undefined,
+  );
+  return `${t.deleteDirText} ${listed === undefined ? t.v2CountUnknown : t.v2Count(listed)}`;
+}
+
 export function V2Keys({ path: bytes }: { path: Bytes }) {
   const path = toText(bytes) || "/";
   const found = useLoad(async (signal) => (await v2<{ node: Node }>(nodeURL(path), {}, signal)).node, [path], 5000);
@@ -28,7 +39,8 @@ export function V2Keys({ path: bytes }: { path: Bytes }) {
   const to = (key: string) => address("keys", { v: "2", p: fromText(key) });
   const parent = path.slice(0, path.lastIndexOf("/")) || "/";
   const remove = async (n: Node) => {
-    if (!(await ask(t.deleteQ(reveal(n.key!)), n.dir ? t.deleteDirText : t.deleteText, t.deleteKey, true))) return;
+    const text = `${n.dir ? await contentsOf(n) : t.deleteText} ${t.noUndoInV2}`;
+    if (!(await ask(t.deleteQ(reveal(n.key!)), text, t.deleteKey, true))) return;
     const how = n.dir ? "?recursive=true" : `?prevIndex=${n.modifiedIndex}`;
     await v2(nodeURL(n.key!) + how, { method: "DELETE" }).then(() => tell(t.done), tellNotChanged);
     if (n.key === path) location.hash = to(parent);
@@ -83,7 +95,12 @@ export function V2Keys({ path: bytes }: { path: Bytes }) {
             );
           }
           const nodes = node.nodes ?? [];
-          if (nodes.length === 0) return <Empty>{t.emptyDirectory}</Empty>;
+          if (nodes.length === 0)
+            return (
+              <Empty>
+                {t.emptyDirectory} {t.hiddenV2Key}
+              </Empty>
+            );
           return (
             <Scroll label={t.directory}>
               {nodes.length > shownAtMost && (

@@ -10,6 +10,7 @@ import { address } from "../route.ts";
 import { inPlainWords } from "../texts/refusals.ts";
 import { t } from "../texts/texts.ts";
 import { tell, tellError } from "./dialog.tsx";
+import { doubtOf } from "./none.tsx";
 
 export async function copy(text: string): Promise<void> {
   try {
@@ -69,7 +70,7 @@ export function explain(e: unknown): string {
 }
 
 /** The member itself answers the polls, so it is the quorum that the call has waited for. */
-const lacksQuorum = (error: CallError) => error.unanswered && leaderless.value && !trouble.value;
+const lacksQuorum = (error: CallError) => (error.unreachable || error.timedOut) && leaderless.value && !trouble.value;
 
 function summaryOf(error: CallError): string {
   if (error.denied) return t.denied;
@@ -97,13 +98,14 @@ export function Failure({ error, again }: { error: CallError; again?: () => void
 export const Empty = ({ children }: { children: ComponentChildren }) => <div class="empty">{children}</div>;
 
 export const NoKeys = ({ prefix }: { prefix: Bytes }) =>
-  prefix ? (
+  doubtOf({ below: [prefix] }) ||
+  (prefix ? (
     t.noKeyBegins(show(prefix))
   ) : (
     <>
       {t.noKeys} <code>cairn ctl put greeting hello</code>
     </>
-  );
+  ));
 
 interface LoadProps<T> {
   from: Omit<Loaded<T>, "refresh"> & { refresh: () => void };

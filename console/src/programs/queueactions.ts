@@ -1,6 +1,6 @@
 // The changes of a queue. The member makes them with the code of "cairn queue", in the name of the user.
 import { call } from "../api.ts";
-import { type Bytes, fromText, show, toBase64 } from "../bytes.ts";
+import { type Bytes, fromText, reveal, show, toBase64 } from "../bytes.ts";
 import { editing, mayWrite, mayWriteBelow } from "../cluster.ts";
 import { ask, tell } from "../parts/dialog.tsx";
 import { whyNotChanged } from "../parts/form.tsx";
@@ -37,16 +37,44 @@ export async function resume(queue: Bytes): Promise<void> {
 
 export async function retry(queue: Bytes, tasks: Task[]): Promise<void> {
   const title = tasks.length === 1 ? pt.retryOneQ(tasks[0].id) : pt.retryQ(tasks.length);
-  if (!(await ask(title, pt.retryText, pt.retry))) return;
+  const which = tasks.length === 1 && tasks[0].text ? `${reveal(tasks[0].text)} · ` : "";
+  if (!(await ask(title, `${which}${pt.ofQueue(show(queue))} ${pt.retryText}`, pt.retry))) return;
   let [moved, gone, failure] = [0, 0, ""];
   try {
     for (const { id } of tasks) {
       if (await change("retry", queue, id)) moved++;
       else gone++;
+      tell(pt.retrying(moved + gone, tasks.length));
     }
   } catch (e) {
     failure = whyNotChanged(e);
   }
   const sentences = [moved > 0 && pt.putBack(moved), gone > 0 && pt.notAside(gone), failure];
   tell(sentences.filter(Boolean).join(" "), undefined, moved < tasks.length);
+}
+
+interface Contents {
+  tasks: number;
+  failed: number;
+  taken: number;
+  others: number;
+}
+
+/** contentsOf fails with notFound if there is no such queue. */
+export const contentsOf = (queue: Bytes, signal?: AbortSignal) =>
+  call<Contents>("ui/queue/count", { queue: toBase64(queue) }, signal);
+
+export const mayRemove = (queue: Bytes) =>
+  mayPause(queue) && mayWriteBelow(`${queue}/`) && mayWriteBelow(`${queue}.failed/`);
+
+export async function remove(queue: Bytes): Promise<void> {
+  const { tasks, failed, taken, others } = await contentsOf(queue);
+  const text = [
+    pt.removeQueueText(tasks, failed),
+    taken > 0 && pt.workersGoOn(taken),
+    others > 0 && pt.othersStay(others),
+  ];
+  if (!(await ask(pt.removeQueueQ(show(queue)), text.filter(Boolean).join(" "), pt.remove, true))) return;
+  const gone = await call<Contents>("ui/queue/remove", { queue: toBase64(queue) });
+  tell(pt.queueRemoved(gone.tasks + gone.failed));
 }

@@ -58,6 +58,7 @@ export interface Halt {
 export interface Job {
   name: string;
   machine: string;
+  holder?: string; // the key of its lock
   started: string;
   ended?: string;
   result: string;
@@ -85,6 +86,7 @@ export interface Task {
   id: string;
   added?: string;
   state: "waiting" | "taken" | "paused" | "failed";
+  text?: string; // the begin of its value, unless that is very large
   attempts: number;
   claim?: { worker?: string; time?: string };
   last_failure?: { worker?: string; time?: string; attempt?: number; cause?: string };

@@ -7,6 +7,13 @@ const known = [
   ["user name not found", "noUser"],
   ["role name not found", "noRole"],
   ["too large lease TTL", "longTTL"],
+  ["etcdserver: unhealthy cluster", "unhealthy"],
+  ["etcdserver: no leader", "noLeader"],
+  ["raft proposal dropped", "noLeader"],
+  ["member URLs are invalid", "badPeerURL"],
+  ["Peer URLs already exists", "peerURLTaken"],
+  ["request is too large", "tooLarge"],
+  ["received message larger than max", "tooLarge"],
 ] as const;
 
 export function inPlainWords(error: Error): string {

@@ -33,6 +33,8 @@ const jsonObject = /^\{\s*(["'}]|\/[/*]|\w+\s*:|$)/;
 const jsonList = /^\[[\s[]*([{"'\]]|$|(-?\d[\d.]*([eE][+-]?\d+)?|true|false|null)\s*(,|[\s\]]*$|\]\s*[,\]]))/;
 const xmlTag = /^<([?!]|[a-z_][\w:.-]*([\s>/]|$))/i;
 const htmlTag = /^<(!doctype html|html|head|body|div|span|script|style|img|br|p|h[1-6])[\s>/]/i;
+const yamlLine = /^(---|(- )?[\p{L}\w.-]+:( |$))/mu;
+const yamlBegin = /^(---\s|#|(- )?[\p{L}\w."'/-]+:(\s|$))/u;
 const guessFrom = 64 << 10; // characters
 
 /**
@@ -48,12 +50,14 @@ export function formatOfText(whole: string, key: Bytes): Format {
   if (jsonObject.test(text) || jsonList.test(text)) return "json";
   if (htmlTag.test(text)) return "text"; // valid HTML need not be valid XML
   if (xmlTag.test(text)) return "xml";
-  return /^(---|(- )?[\w.-]+:( |$))/m.test(text) && /^(---\s|#|(- )?[\w."'/-]+:(\s|$))/.test(text) ? "yaml" : "text";
+  return yamlLine.test(text) && yamlBegin.test(text) ? "yaml" : "text";
 }
 
 /** formatOfChange returns the format in which a new value is checked. The readers of a key expect that of the old one. */
 export function formatOfChange(key: Bytes, old: Bytes, chosen?: Format): (text: string) => Format {
-  if (chosen) return () => (chosen === "hex" || chosen === "kubernetes" ? "text" : chosen);
+  // A choice corrects a guess. The ending of a key is none.
+  if (chosen && !endings.some(([ending]) => ending.test(key)))
+    return () => (chosen === "hex" || chosen === "kubernetes" ? "text" : chosen);
   const had = detect(old, key);
   return (text) => (had === "text" || had === "hex" || had === "kubernetes" ? formatOfText(text, key) : had);
 }

@@ -295,5 +295,5 @@ test("the v2 API: a directory, a new key, and its removal", async () => {
   await page.getByText("blue", { exact: true }).waitFor();
   await page.getByRole("button", { name: "Delete" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
-  await page.getByText("This directory is empty.").waitFor();
+  await page.getByText("This directory lists no keys.").waitFor();
 });

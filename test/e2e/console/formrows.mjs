@@ -87,6 +87,7 @@ export const forms = {
   }),
   limit: (id) => ({
     at: "limits",
+    before: () => put(`logs/${id}/a`, "1"),
     enter: (page) => press(page, "Set a limit"),
     fields: { Name: `logs/${id}/`, "Keys, for a prefix": "500", "Reads per second, on each member": "70" },
     polls: "limits/list",
@@ -101,7 +102,7 @@ export const forms = {
   "add-user": (id) => ({
     at: "access/users",
     enter: (page) => press(page, "Add a user"),
-    fields: { User: `new-${id}`, Password: " pass word " },
+    fields: { User: `new-${id}`, Password: " pass word ", "Type it again": " pass word " },
     sends: "auth/user/add",
     saved: () => auth("authenticate", { name: `new-${id}`, password: " pass word " }),
     after: () => auth("user/delete", { name: `new-${id}` }),
@@ -110,7 +111,7 @@ export const forms = {
     at: "access/users",
     before: () => auth("user/add", { name: id, password: "old" }),
     enter: (page) => choose(page, `Actions for ${id}`, "Change the password"),
-    fields: { Password: "a new one" },
+    fields: { Password: "a new one", "Type it again": "a new one" },
     sends: "auth/user/changepw",
     saved: () => auth("authenticate", { name: id, password: "a new one" }),
     after: () => auth("user/delete", { name: id }),

@@ -131,6 +131,7 @@ test("no role is preselected, and the list of users follows changes", async (t) 
   await press(page, "Add a user");
   await page.getByLabel("User", { exact: true }).fill("late ");
   await page.getByLabel("Password").fill("x");
+  await page.getByLabel("Type it again").fill("x");
   await save(page);
   await sees(page, "The name has a space at one end");
   await press(page, "Cancel");

@@ -37,11 +37,15 @@ const axe = readFileSync(new URL("../../../console/node_modules/axe-core/axe.min
 
 /** looksRight opens a view in both languages, and on a phone. Each pattern is that of a row. */
 async function looksRight(name, hash, english, chinese) {
-  for (const [colorScheme, locale, width] of [["light", "en-GB", 1440], ["dark", "zh-CN", 1440], ["light", "zh-CN", 360]]) {
+  for (const [colorScheme, locale, width] of [["light", "en-GB", 1280], ["dark", "zh-CN", 1280], ["light", "zh-CN", 360]]) {
     const page = await open(hash, { colorScheme, locale, viewport: { width, height: 860 } });
     for (const pattern of locale === "en-GB" ? english : chinese) await row(page, pattern).waitFor();
     await page.locator("button.edit").click();
     await picture(page, `${name}-${locale}-${width}`);
+    for (const button of await page.locator("main td button").all()) {
+      const { x, width: own } = await button.boundingBox();
+      assert.ok(x + own <= width, `${name}: a button is beyond the edge`);
+    }
     await page.evaluate(`${axe}; 0`);
     const found = await page.evaluate(async () => (await axe.run({ resultTypes: ["violations"] })).violations);
     assert.deepEqual(found.map((v) => `${v.id}: ${v.nodes[0].html}`), []);
@@ -91,6 +95,28 @@ test("instances that serve, were stopped or were killed, a mark without one, and
   await row(page, "Vanished").getByRole("link", { name: "History" }).click();
   await page.getByText(/lease has expired/).first().waitFor();
   await picture(page, "services-history");
+
+  await page.goBack();
+  await editing(page);
+  await row(page, "Vanished").getByRole("button", { name: "Remove" }).click();
+  await page.getByRole("dialog", { name: `Remove ${killed.address} from pg/web?` }).waitFor();
+  await confirm(page, "Remove");
+  await page.getByText("1 instance lost").waitFor({ state: "detached" });
+
+  await page.getByRole("button", { name: "Retry the rollout" }).click();
+  await confirm(page, "Retry");
+  await told(page, "The rollout goes on.");
+  await put("pg/settings/harmless", "1");
+  await row(page, "The rollout has halted").getByRole("link", { name: "Review and undo the changes of pg/settings/" }).click();
+  const preview = page.getByRole("region", { name: "Preview" }).first();
+  for (const key of ["bad", "harmless"]) await preview.getByText(`pg/settings/${key}`).first().waitFor();
+  await picture(page, "services-undo");
+  await call("v3/kv/deleterange", { key: base64("pg/settings/bad") });
+  await page.goBack();
+  await page.getByText("The rollout has halted").waitFor({ state: "detached" });
+
+  await put("pg/settings/path", "/nowhere");
+  await looksRight("services-refused", "services?p=pg/shop/", [/has refused the settings of revision/], [/拒绝了修订版本/]);
   for (const { child } of all) child.kill("SIGTERM");
 });
 
@@ -113,6 +139,15 @@ test("jobs that succeed, fail, are overdue or hang", async () => {
   await page.getByRole("link", { name: "pg/<b>backup" }).click();
   await page.getByText("pg/<b>backup.last-run").first().waitFor();
   await row(page, /root.*created/).waitFor();
+
+  await page.goBack();
+  await editing(page);
+  assert.equal(await row(page, "pg/stuck").getByRole("button").count(), 0, "it still runs");
+  await row(page, "pg/tick").getByRole("button", { name: "Remove" }).click();
+  await confirm(page, "Remove");
+  await row(page, "pg/tick").waitFor({ state: "detached" });
+  await page.goBack();
+  await row(page, new RegExp(`pg/stuckHolder.*${hostname()}`)).waitFor();
 });
 
 /** keysOf returns the keys of a queue without its name and without times. */
@@ -151,6 +186,16 @@ test("pause, retry and resume leave the same keys as the commands", async () => 
     assert.deepEqual(await keysOf("pg/page"), await keysOf("pg/line"), button);
     assert.notDeepEqual(await keysOf("pg/page"), before, button);
   }
+
+  await page.evaluate(() => (location.hash = "#/queues?name=pg/line"));
+  await row(page, "pg/line").waitFor();
+  await row(page, "<b>oneWaiting").waitFor();
+  await page.getByRole("button", { name: "Remove" }).click();
+  await page.getByText("This deletes its 1 task, and 0 tasks set aside.").waitFor();
+  await confirm(page, "Remove");
+  await page.getByText("There is no queue pg/line.").waitFor();
+  assert.deepEqual(await keysOf("pg/line"), []);
+  assert.equal(await page.locator("main button").count(), 0);
 });
 
 test("the tasks of a queue, and a retry that somebody else has made", async () => {
@@ -161,8 +206,8 @@ test("the tasks of a queue, and a retry that somebody else has made", async () =
   await row(page, new RegExp(`Taken.*${hostname()}`)).waitFor();
   cairn("queue pause pg/mails");
   await looksRight("queues", "queues?p=pg/", [/pg\/mailsHas failed tasksPaused.*1103\d+ s/], [/有失败的任务已暂停/]);
-  await looksRight("tasks", "queues?name=pg/mails", [new RegExp(`Set aside\\d+ s1exit status 4 · ${hostname()}`), /\dWaiting/],
-    [/已搁置.*退出码 4/, /\d已领取/]);
+  await looksRight("tasks", "queues?name=pg/mails", [new RegExp(`Set aside\\d+ s1exit status 4 · ${hostname()}`), /\deWaiting/],
+    [/已搁置.*退出码 4/, /\dd已领取/]);
 
   await editing(page);
   const id = await row(page, "exit status 4").getByRole("link").textContent();
@@ -190,7 +235,7 @@ test("a reader is offered no change, and learns what it cannot see", async (t) =
   await page.getByText("You may read only some keys.").waitFor();
   assert.deepEqual(await page.locator("main a.key").allTextContents(), ["pg/mails"]);
   await page.getByRole("link", { name: "pg/mails" }).click();
-  await row(page, /\dWaiting/).waitFor();
+  await row(page, /\d\wWaiting/).waitFor();
   assert.equal(await page.locator("main button").count(), 0);
   for (const [hash, text] of [
     ["queues?name=pg/page", "You may not see or do this."],
@@ -205,8 +250,11 @@ test("a reader is offered no change, and learns what it cannot see", async (t) =
 test("what the member does not know never looks empty", async () => {
   const page = await open("keys");
   const older = { status: 501, json: { code: 12, message: "unknown method" } };
-  for (const [answer, text] of [[{ json: { unknown: "unhealthy" } }, /not known. This member is cut off/], [older, /may be older/]]) {
+  const cutOff = { json: { unknown: "unhealthy" } };
+  for (const [answer, text] of [[cutOff, /This member is cut off/], [older, /may be older/]]) {
+    const services = answer === cutOff ? { json: { doubt: "unhealthy", report: '{"services":[]}' } } : answer;
     await page.route("**/inspect/overview", (route) => route.fulfill(answer));
+    await page.route("**/inspect/services", (route) => route.fulfill(services));
     for (const name of ["services", "jobs", "queues"]) {
       await page.evaluate((name) => (location.hash = `#/${name}?p=none/`), name);
       await page.locator(`main.${name}`).getByText(text).waitFor();
@@ -239,7 +287,7 @@ test("a crowd gives short lists, which begin with the problems", async () => {
     ["services?p=crowd/large/", "crowd/large1 instance lost", 202],
     ["jobs?p=crowd/", "crowd/job-99Failed", 200],
     ["queues?p=crowd/", `crowd/workHas failed tasks${(tasks - 1).toLocaleString("en-GB")}`, 1],
-    ["queues?name=crowd/work", /^\d+Set aside/, 52],
+    ["queues?name=crowd/work", /^\d+xSet aside/, 52],
   ]) {
     await page.evaluate(() => (location.hash = "#/access"));
     await page.locator("main.access").waitFor();

@@ -295,6 +295,7 @@ test("a name that was taken before is refused, also after a lost answer", async 
   await page.getByRole("button", { name: "Add a user" }).dblclick();
   await page.getByLabel("User", { exact: true }).fill("root");
   await page.getByLabel("Password").fill("other");
+  await page.getByLabel("Type it again").fill("other");
   await page.route("**/user/add", (route) => route.abort(), { times: 1 });
   for (const says of ["The change may have been made", "The name root exists already."]) {
     await save(page);

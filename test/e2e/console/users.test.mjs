@@ -82,6 +82,7 @@ test("root asks who may do what, and gives a role", async () => {
   await page.getByRole("button", { name: "Add a user" }).click();
   await page.getByLabel("User", { exact: true }).fill("bob");
   await page.getByLabel("Password").fill("gravel");
+  await page.getByLabel("Type it again").fill("gravel");
   await page.getByRole("dialog").getByRole("button", { name: "Add a user" }).click();
   await page.getByRole("button", { name: "Actions for bob" }).click();
   await page.getByRole("button", { name: "Give a role" }).click();
