@@ -29,6 +29,17 @@ func (c *child) figure(o inspectpb.Order) float64 {
 	return float64(c.bytes)
 }
 
+// caller returns who makes most of the calls that an order counts, or "".
+func (c *child) caller(o inspectpb.Order) string {
+	switch o {
+	case inspectpb.Order_READS:
+		return c.use.Reads.message(1).TopUser
+	case inspectpb.Order_WRITES:
+		return c.use.Writes.message(1).TopUser
+	}
+	return ""
+}
+
 func orderOf(o inspectpb.Order) func(a, b child) int {
 	return func(a, b child) int {
 		return cmp.Or(cmp.Compare(b.figure(o), a.figure(o)), cmp.Compare(a.name, b.name))
@@ -61,6 +72,8 @@ func split(rows []child, o inspectpb.Order, childrenOf func(prefix string) []chi
 			stays[rows[i].name] = true
 		case 2*sumOf(first(below, share), o) < rows[i].figure(o): // most of it is spread thinly
 			stays[rows[i].name] = true
+		case below[0].caller(o) != rows[i].caller(o) && rows[i].caller(o) != "":
+			stays[rows[i].name] = true // the part of a lesser client would come first
 		default:
 			rows = slices.Replace(rows, i, i+1, below...)
 		}
