@@ -38,7 +38,6 @@ import { Keys } from "./pages/keys.tsx";
 import { Limits } from "./pages/limits.tsx";
 import { Live } from "./pages/live.tsx";
 import { Overview } from "./pages/overview.tsx";
-import { Prefixes } from "./pages/prefixes.tsx";
 import { Notes, Questions } from "./parts/dialog.tsx";
 import { Mark } from "./parts/mark.tsx";
 import { NoQuorum } from "./parts/quorum.tsx";
@@ -57,7 +56,7 @@ const views: Record<string, () => preact.JSX.Element> = {
   overview: Overview,
   keys: Keys,
   undo: Undo,
-  prefixes: Prefixes,
+  prefixes: later("Prefixes"),
   live: Live,
   services: later("Services"),
   jobs: later("Jobs"),

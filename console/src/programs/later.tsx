@@ -1,4 +1,4 @@
-// The pages of services, jobs, queues and locks are loaded when somebody opens one. So the first page stays small.
+// The pages of programs.ts are loaded when somebody opens one. So the first page stays small.
 import { CallError } from "../api.ts";
 import { useLoad } from "../load.ts";
 import { Load } from "../parts/small.tsx";
