@@ -93,7 +93,7 @@ func roleOf(kv *client.KeyValue) Reason {
 // these roles comes back like a setting.
 func (c Choice) staysAsItIs(d difference) bool {
 	if d.noTask { // a queue's first worker may still come, so only a preview allows a deletion
-		return d.old == nil && c.Revisions == nil && c.Unseen
+		return d.old == nil && c.Unseen
 	}
 	switch layoutRoleOf(d.now) {
 	case keylayout.RoleJob:

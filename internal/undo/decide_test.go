@@ -59,4 +59,9 @@ func TestOnlyAPreviewAllowsToDeleteWhatMayBeATask(t *testing.T) {
 	d := difference{now: &client.KeyValue{Key: []byte("q/1123456789012345678")}, noTask: true}
 	require.Equal(t, NoSetting, Choice{Created: true, Unseen: true}.decide(d).Left)
 	require.Empty(t, Choice{Created: true}.decide(d).Left)
+
+	span, err := ParseRevisions("5-9")
+	require.NoError(t, err)
+	require.Equal(t, NoSetting, Choice{Revisions: span, Unseen: true}.decide(d).Left)
+	require.Empty(t, Choice{Revisions: span}.decide(d).Left)
 }
