@@ -16,8 +16,13 @@ need curl jq || fail "apt-get cannot install curl and jq"
 [ -x $postgres/bin/initdb ] ||
 	micromamba create -q -y -p $postgres --override-channels -c conda-forge postgresql=18.6 ||
 	fail "micromamba cannot install PostgreSQL"
-[ -x $tools/venv/bin/pip ] || python3.15 -m venv $tools/venv || fail "it needs Python 3.15"
-$tools/venv/bin/pip install --quiet 'patroni[etcd3]==5.0.0' 'psycopg[binary]==3.3.11' ||
+# Patroni starts PostgreSQL through its own interpreter, so that must not lie there either.
+python=$tools/python-3.15
+[ -x $python/bin/pip ] ||
+	micromamba create -q -y -p $python --override-channels -c conda-forge python=3.15 pip ||
+	fail "micromamba cannot install Python"
+$python/bin/pip install --quiet --root-user-action ignore \
+	'patroni[etcd3]==5.0.0' 'psycopg[binary]==3.3.11' ||
 	fail "pip cannot install Patroni"
 
 postmaster() { head -n 1 "$dir/$1/data/postmaster.pid" 2>/dev/null; }
@@ -78,7 +83,7 @@ END
 }
 start_patroni() {
 	background "$1" setpriv --reuid=nobody --regid=nogroup --clear-groups --reset-env \
-		$tools/venv/bin/patroni "$dir/$1/patroni.yml"
+		$python/bin/patroni "$dir/$1/patroni.yml"
 }
 query() { $postgres/bin/psql -qtAX -h 127.0.0.1 -p "${sql[$1]}" -U super -d postgres -c "$2"; }
 gives() { [ "$(query "$1" "$2")" = "$3" ]; }
