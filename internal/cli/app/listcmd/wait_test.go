@@ -26,7 +26,7 @@ func TestWaitReadsTheSettingsAgainBeforeItSucceeds(t *testing.T) {
 	record := roster.Record{Phase: roster.Serving, Ready: true, Runs: blue.Settings.Stamp}
 	view.Put(overview.Key{Name: key, Value: record.Encode(), Lease: 1})
 	view.Put(overview.Key{Name: key + roster.AliveSuffix, Lease: 1})
-	view.PutListed("web/a:1", "web", "a:1", 1)
+	view.Put(overview.Key{Name: "web/a:1", Value: `{"Addr":"a:1"}`, Lease: 1, Created: 1})
 	w, last := waiter{c: c}, &sight{service: view.At(time.Now()).Services[0]}
 	for _, reached := range []bool{true, false} {
 		p, err := w.judge(t.Context(), last)
