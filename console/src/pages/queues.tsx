@@ -16,6 +16,7 @@ import {
   remove,
   resume,
   retry,
+  textOf,
 } from "../programs/queueactions.ts";
 import { causeOf, pt } from "../programs/texts.ts";
 import { askView, byRank, type Queue, type Task, troubledIn, type View } from "../programs/view.ts";
@@ -213,7 +214,7 @@ function TaskRow({ queue, task, view, changed }: Props & { queue: Bytes; task: T
         <a class="key" href={address("keys", { p: folder(key), k: key })}>
           {task.id}
         </a>
-        {task.text && <div class="mono excerpt">{reveal(task.text)}</div>}
+        {task.text && <div class="mono excerpt">{textOf(task)}</div>}
       </td>
       <td class={task.state === "failed" ? "word bad" : "word"}>{pt.taskStates[task.state]}</td>
       <td class="n">{task.added && ageOf(task.added, view.now)}</td>

@@ -216,7 +216,10 @@ function Actions({ service, row, changed }: { service: Service; row: Row; change
 
 function State({ of, service }: { of: Instance; service: Service }) {
   const name = wordFor(of.state, pt.states) ?? reveal(of.state);
-  if (of.state === "registered") return <>{name}</>;
+  if (of.state === "registered") {
+    // It may have a record that this user cannot see.
+    return mayReadAll(actions.recordsOf(service)) ? <span>{name}</span> : <span class="quiet">{t.notKnown}</span>;
+  }
   if (of.state === "healthy") return <span class="good">{name}</span>;
   const why = whyOf(of);
   // The history of this key tells how the instance has ended.

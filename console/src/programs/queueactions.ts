@@ -11,6 +11,9 @@ import type { Task } from "./view.ts";
 export const keyOf = (queue: Bytes, { id, state }: Task): Bytes =>
   `${queue}${state === "failed" ? ".failed" : ""}/${id}`;
 
+/** textOf leaves out the line end that "cairn queue add" appends. */
+export const textOf = ({ text = "" }: Task): string => reveal(text.replace(/\n$/, ""));
+
 // JSON has this character in the place of a byte that is no text. Such a name is that of another queue.
 const replaced = fromText("\ufffd");
 
@@ -37,7 +40,7 @@ export async function resume(queue: Bytes): Promise<void> {
 
 export async function retry(queue: Bytes, tasks: Task[]): Promise<void> {
   const title = tasks.length === 1 ? pt.retryOneQ(tasks[0].id) : pt.retryQ(tasks.length);
-  const which = tasks.length === 1 && tasks[0].text ? `${reveal(tasks[0].text)} · ` : "";
+  const which = tasks.length === 1 && tasks[0].text ? `${textOf(tasks[0])} · ` : "";
   if (!(await ask(title, `${which}${pt.ofQueue(show(queue))} ${pt.retryText}`, pt.retry))) return;
   let [moved, gone, failure] = [0, 0, ""];
   try {

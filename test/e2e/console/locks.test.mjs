@@ -48,7 +48,7 @@ test("a user sees its services, and no locks of others", async (t) => {
   const { token } = await auth("authenticate", { name: "finder", password: "flint" });
   const before = `location.host && sessionStorage.setItem("cairn-token", "${token}")`;
   const page = await open("locks", { signedIn: false, before });
-  await page.getByText("No locks or elections were found.").waitFor();
+  await page.getByText("Nothing was found in the keys that you may read.").waitFor();
   await page.getByRole("link", { name: "Services", exact: true }).click();
   await page.getByRole("row", { name: /^services\/shop 10.0.0.5:8080 not known endpoints 1\d.min/ }).waitFor();
   await page.getByRole("row", { name: /10.0.0.6:8080/ }).waitFor();
