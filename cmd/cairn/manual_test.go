@@ -17,7 +17,7 @@ import (
 // foreignFlags lists, by page, the flags of other programs and the examples of wrong flags.
 var foreignFlags = map[string]string{
 	"CONTRIBUTING.md": "watch",
-	"application.md":  "armor system now network restart",
+	"application.md":  "armor system now network restart env-file",
 	"ci.md":           "fresh",
 	"curl.md":         "data-binary etag-save etag-compare",
 	"from-etcd.md":    "etcd-servers",
@@ -25,17 +25,20 @@ var foreignFlags = map[string]string{
 	"v2-etcdctl.md":   "x",
 	"install.md":      "now wait volumes",
 	"helm.md":         "set reuse-values reset-then-reuse-values no-hooks atomic rollback-on-failure",
-	"CHANGELOG.md":    "delete-emptydir-data no-hooks",
+	"CHANGELOG.md":    "delete-emptydir-data no-hooks default-signal env-file",
 	"control-plane.md": "format patch-file patches config " +
 		"datastore-endpoint datastore-cafile datastore-certfile datastore-keyfile",
 	"recovery.md": "no-block",
 	"restore.md":  "now no-block",
-	"secure.md":   "now no-block",
+	"secure.md":   "now no-block env-file",
 	"run.md":      "env-file spring.profiles contentRoot webroot",
 	"secrets.md":  "armor",
 	"service.md":  "providers.etcd",
 	"standby.md":  "no-block",
 
+	"queue.md":           "kill-after",
+	"languages.md":       "features",
+	"programs.md":        "default-signal",
 	"production.md":      "system no-create-home now checksum delete",
 	"tls.md":             "no-block",
 	"change-members.md":  "now no-block",
