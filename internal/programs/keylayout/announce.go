@@ -175,8 +175,14 @@ func EndpointValue(addr string, metadata any) (string, error) {
 	return string(value), err
 }
 
+// writeEndpoints puts the metadata into a string. The resolver of etcd's client 3.5.21 passes the
+// field to gRPC, which compares it with ==. An object would make such a caller panic.
 func writeEndpoints(a Announcement) (string, any) {
-	return a.Addr, endpoint{Addr: a.Addr, Metadata: a.metadata}
+	if a.metadata == nil {
+		return a.Addr, endpoint{Addr: a.Addr}
+	}
+	text, _ := json.Marshal(a.metadata) // a map of strings cannot fail
+	return a.Addr, endpoint{Addr: a.Addr, Metadata: string(text)}
 }
 
 func writeKratos(a Announcement) (string, any) {

@@ -103,6 +103,10 @@ func readEndpoints(e entry) ([]string, map[string]string) {
 	if address == "" {
 		return nil, nil
 	}
+	inString := json.RawMessage(decoded[string](e.fields.Metadata)) // see writeEndpoints
+	if decoded[map[string]json.RawMessage](inString) != nil {
+		return []string{address}, flatten(inString)
+	}
 	return []string{address}, flatten(e.fields.Metadata)
 }
 

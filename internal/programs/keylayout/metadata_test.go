@@ -1,6 +1,8 @@
 package keylayout
 
 import (
+	"encoding/json"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -17,7 +19,7 @@ func announceWith(t *testing.T, given string) (Announcement, error) {
 func TestMetadataAreWhereEachFrameworkReadsThem(t *testing.T) {
 	const all = " version=v2 weight=5 zone=b"
 	for given, want := range map[string][]string{
-		"endpoints" + all:  {`"Metadata":{"version":"v2","weight":"5","zone":"b"}`},
+		"endpoints" + all:  {`"Metadata":"{\"version\":\"v2\",\"weight\":\"5\",\"zone\":\"b\"}"`},
 		"kratos" + all:     {`"metadata":{"weight":"5","zone":"b"}`, `"version":"v2"`},
 		"kitex" + all:      {`"tags":{"version":"v2","zone":"b"},"weight":5`},
 		"kitex zone=b":     {`"tags":{"zone":"b"},"weight":10`},
@@ -54,4 +56,14 @@ func TestMetadataThatAreRefused(t *testing.T) {
 		_, err := announceWith(t, given)
 		require.ErrorContains(t, err, want, given)
 	}
+}
+
+// etcd's client decodes the field in this way, and gRPC compares the results with ==.
+func TestGRPCCanCompareTheMetadataOfAnEndpoint(t *testing.T) {
+	a, err := announceWith(t, "endpoints zone=b")
+	require.NoError(t, err)
+	_, value := a.Record(lease)
+	var update struct{ Metadata any }
+	require.NoError(t, json.Unmarshal([]byte(value), &update))
+	require.True(t, reflect.ValueOf(update.Metadata).Comparable(), value)
 }
