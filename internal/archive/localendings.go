@@ -10,7 +10,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// packEndings compresses the spans, because a start reads the first line of each file.
+// packEndings compresses the spans, because a query for a time reads the first line, too.
 func packEndings(spans endings.Spans) ([]byte, error) {
 	if len(spans) == 0 {
 		return nil, nil

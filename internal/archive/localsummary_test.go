@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -124,6 +126,80 @@ func TestFilesOfAYearOutlastAStartWithoutTheFlag(t *testing.T) {
 		pass(2 * day)
 		require.False(t, without.expire())
 	})
+}
+
+func TestALookAtAKeyFindsTheRestOfARevisionInTheNextFile(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		r := w.recorder(namedLog(), t.TempDir())
+		r.put("z")
+		for i := range 3 {
+			r.command(wire.KindPut, &pb.PutRequest{Key: fmt.Append(nil, "key", i),
+				Value: make([]byte, localFileBytes/2)})
+		}
+		pass(time.Minute)
+		r.command(wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("k"),
+			RangeEnd: []byte("zz")})
+		r.compact()
+		require.True(t, r.local.HasDeletion(r.View(), "z", r.View().KV.Rev()))
+	})
+}
+
+func TestReachHasItsTimeAfterARestart(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		r := (&recorder{member: w.newMember(namedLog(), 2)}).run(t.TempDir(), time.Minute)
+		r.work(100)
+		r.compact()
+		r.local.Stop()
+		all := r.local.times.clone()
+		oldest, at := r.run(r.local.Dir, time.Minute).local.Reach(r.View())
+		require.NotZero(t, at)
+		require.Equal(t, all.of(oldest), at.UnixMilli())
+	})
+}
+
+const fileWithSummary = "testdata/history1-summary/0000000000000002-00000000"
+
+func TestAStoredSummaryStaysReadable(t *testing.T) {
+	f, err := readLocalSummary(fileWithSummary)
+	require.NoError(t, err)
+	require.Equal(t, wire.Rev{Main: 6}, f.Next)
+	require.Equal(t, time.Hour, f.Keep)
+	require.NotEmpty(t, f.Times)
+	require.True(t, f.mayHave(wire.One("key0")))
+	require.False(t, f.mayHave(wire.One("other")))
+}
+
+func TestACutOrDamagedFileGivesAllChangesOrAnError(t *testing.T) {
+	whole, err := os.ReadFile(fileWithSummary)
+	require.NoError(t, err)
+	l := &Local{LocalConfig: LocalConfig{Dir: t.TempDir()}}
+	path := filepath.Join(l.Dir, filepath.Base(fileWithSummary))
+	read := func(data []byte) (changes int, ok bool) {
+		require.NoError(t, os.WriteFile(path, data, 0o600))
+		f, err := readLocalSummary(path)
+		require.NoError(t, err)
+		if f == nil {
+			return 0, false
+		}
+		require.True(t, f.mayHave(wire.One("key0")))
+		_, _, err = l.readFile(f, Query{From: f.From, To: f.Next.Main}, func(wire.Change) bool {
+			changes++
+			return true
+		})
+		return changes, err == nil
+	}
+	want, ok := read(whole)
+	require.True(t, ok)
+	require.Equal(t, 4, want)
+	for i := range whole {
+		flipped := slices.Clone(whole)
+		flipped[i] ^= 1
+		for how, data := range map[string][]byte{"cut": whole[:i], "damaged": flipped} {
+			if changes, ok := read(data); ok {
+				require.Equal(t, want, changes, "%s at %d", how, i)
+			}
+		}
+	}
 }
 
 // BenchmarkLocalHistoryByAge has a write in each second, in as many files as a member makes.
