@@ -104,6 +104,23 @@ func TestARoleForThePrefixIsEnough(t *testing.T) {
 	require.Contains(t, stderr, "Name a prefix that its roles cover")
 }
 
+func TestServicesAreAllOrThoseOfAPrefixThatTheUserReads(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(m.NewLease(), "services/web/a:1", `{"Addr":"a:1"}`, "/pay/b:1", `{"Addr":"b:1"}`)
+	for _, line := range []string{"user add root:r", "user grant-role root root", "user add ann:a",
+		"role add app", "role grant-permission app read services/ --prefix",
+		"user grant-role ann app", "auth enable"} {
+		m.OK(line)
+	}
+	dir := confdir(t, resource("all", "", `{{range services}}{{.Name}} {{end}}`),
+		resource("some", "", `{{range services "services"}}{{.Name}}{{end}}`))
+	_, stderr := m.Run(1, "", "render --user ann:a --confdir "+dir)
+	require.Contains(t, stderr, "give services a prefix")
+	require.Equal(t, files{"some": "services/web"}, filesIn(t, dir+"/out"))
+	m.OK("render --user root:r --confdir " + dir)
+	require.Equal(t, "/pay services/web ", textOf(t, dir, "out/all"))
+}
+
 func TestATemplateReachesKeysWithoutASlash(t *testing.T) {
 	m := clitest.Start(t, commands)
 	m.Put(0, "shop/web/host", "h", "shop/web/ports/0", "80", "shop/web2/host", "other",

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/wire/follow"
 )
 
@@ -53,6 +55,15 @@ func TestMistakesInTheArguments(t *testing.T) {
 			require.ErrorContains(t, err, want, line)
 		}
 	}
+}
+
+func TestMetaReachesTheListing(t *testing.T) {
+	var o options
+	cmd := &cobra.Command{}
+	o.addFlags(cmd.Flags())
+	require.NoError(t, cmd.ParseFlags(strings.Fields("--service w --meta a=1,2 --meta b=3")))
+	cfg := o.instance(&frame.Session{}, client.Config{})
+	require.Equal(t, []string{"a=1,2", "b=3"}, cfg.Listing.Meta)
 }
 
 func TestAllowPassesAVariableOnToTheProgram(t *testing.T) {

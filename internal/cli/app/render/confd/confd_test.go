@@ -69,6 +69,32 @@ func TestServicesListsEachService(t *testing.T) {
 	require.False(t, IsInstance(candidate, "", true), "an election is no service")
 }
 
+// leasedKeys gives each key its own lease.
+type leasedKeys struct {
+	store
+	leases map[string]int64
+}
+
+func (s leasedKeys) Services(ctx context.Context, folder string) ([]*client.KeyValue, error) {
+	kvs, err := s.store.Services(ctx, folder)
+	for _, kv := range kvs {
+		kv.Lease = s.leases[string(kv.Key)]
+	}
+	return kvs, err
+}
+
+func TestServicesListsNoSettingAndNoCandidate(t *testing.T) {
+	keys := leasedKeys{store{"web/a:1": `{"Addr":"a:1"}`, "web/b:1": `{"Addr":"b:1"}`,
+		"config/redis": `{"addr":"c:1"}`, "primary/abc": "d:1"},
+		map[string]int64{"web/a:1": 7, "primary/abc": 0xabc}}
+	all, err := load(t, map[string]string{"conf.d/a.toml": head,
+		"templates/t": `{{range services}}{{.Name}}{{.Instances}}{{end}}`})
+	require.NoError(t, err)
+	text, _, err := all[0].Execute(t.Context(), keys)
+	require.NoError(t, err)
+	require.Equal(t, "web[a:1 b:1]", string(text))
+}
+
 func (s store) Tree(ctx context.Context, key string) ([]*client.KeyValue, bool, error) {
 	kvs, err := s.Below(ctx, key)
 	if value, ok := s[key]; ok {
