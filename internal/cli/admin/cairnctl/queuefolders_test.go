@@ -111,7 +111,9 @@ func TestAQueueWithOnlyWaitingTasksKeepsThem(t *testing.T) {
 
 	require.Contains(t, m.OK("apply "+dir+" shop --prune"), "Warning: "+task+" may be a task")
 	m.Run(1, "", "apply "+dir+" shop --prune --yes")
-	m.Run(1, "", "undo shop/ --yes")
+	for _, line := range []string{"undo shop/ --yes", "undo shop/ --revisions 3 --yes"} {
+		require.Contains(t, m.OK(line), "Left alone: "+task)
+	}
 	m.OK("apply " + dir + " shop --yes")
 	m.OK("undo shop/ --at " + before + " --changed --created --yes")
 	require.Equal(t, []string{"a", "mails/" + tenant}, rendered(m, "shop/"))
