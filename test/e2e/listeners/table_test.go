@@ -233,7 +233,7 @@ func (c *cluster) clientPages() []page {
 	id := strconv.FormatUint(c.follower, 16)
 	undo := `{"prefix":` + text(mirror+"/").json + `,"at":2,"seen":2}`
 	queue := `{"queue":` + text("mails").json + `}`
-	service := `{"service":` + text(mirror+"/secret").json + `}`
+	service := `{"service":` + text("web").json + `}`
 	task := `{"queue":` + text(mirror+"/secret").json + `,"id":"1799155200000000000"}`
 	all := []page{
 		{"/v2/keys", get, "?recursive=true", refuses, ""},
@@ -289,7 +289,7 @@ func (c *cluster) clientPages() []page {
 		{"/ui/queue/retry", post, "", refuses, task},
 		{"/ui/queue/count", post, "", refuses, task},
 		{"/ui/queue/remove", post, "", refuses, task},
-		{"/ui/rollout/retry", post, "", refuses, service},
+		{"/ui/rollout/retry", post, "", guardsV3, service},
 		{"/debug/vars", get, "", guardsV3, ""},
 		{"/cairn/v1/session/certificate", post, "", refuses, ""},
 		{"/cairn/v1/session/end", post, "", refuses, ""},
