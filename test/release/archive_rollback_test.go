@@ -14,13 +14,13 @@ import (
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// The previous release does not know the field "machine" of the log objects.
+// The previous release founds the cluster: a new one has the present level, and no way back.
 func TestAMemberWithAnArchiveRollsBack(t *testing.T) {
 	t.Parallel()
 	old, dir := must(Build(Previous))(t), t.TempDir()
 	flags := []string{"--archive", filepath.Join(dir, "archive"), "--archive-key-file", "none"}
 	m := process.NewMember(t, "m", append(flags, "--archive-every=100ms")...)
-	for i, program := range []string{process.Binary, old, process.Binary} {
+	for i, program := range []string{old, process.Binary, old, process.Binary} {
 		m.Program = program
 		m.Start()
 		must(output(dir, program, "put", "k", "v", "--endpoints", m.URL()))(t)
@@ -31,7 +31,7 @@ func TestAMemberWithAnArchiveRollsBack(t *testing.T) {
 
 		out := string(must(output(dir, old, append([]string{"archive", "verify"}, flags...)...))(t))
 		require.Equal(t, 1, strings.Count(out, "timeline "), out)
-		require.Contains(t, out, []string{"rev:2,", "rev:3,", "rev:4,"}[i])
+		require.Contains(t, out, []string{"rev:2,", "rev:3,", "rev:4,", "rev:5,"}[i])
 		if program != old {
 			journal := must(os.ReadFile(filepath.Join(m.Dir, "member/archive.jsonl")))(t)
 			require.Contains(t, string(journal), `"seen":`)
