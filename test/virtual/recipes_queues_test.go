@@ -12,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	recipe "github.com/cairn-kv/cairn/client/experimental/recipes"
 	"github.com/cairn-kv/cairn/client/queue"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 )
 
 type dequeueFunc = func(context.Context) (string, error)
@@ -62,7 +63,8 @@ func finishTask(ctx context.Context, task *queue.Task, worker string) error {
 	return task.Done(ctx, client.OpPut("results/"+worker, task.Value))
 }
 
-// checkOneResult lets another worker run. In the end the task has one result, and no other key.
+// checkOneResult lets another worker run. In the end the task has one result, and only the mark of
+// the queue is left.
 func checkOneResult(s *story, meanwhile func()) {
 	rival := s.bystander().tasks()
 	stop := s.meanwhile(func(ctx context.Context) {
@@ -75,7 +77,9 @@ func checkOneResult(s *story, meanwhile func()) {
 	defer stop()
 	time.Sleep(time.Second)
 	meanwhile()
-	s.await("the queue has no keys", func() bool { return s.count("tasks") == 0 })
+	s.await("the queue has no keys", func() bool {
+		return s.count("tasks") == s.count(keylayout.MarkKey("tasks"))
+	})
 	require.Equal(s.t, 1, s.count("results/"))
 }
 
