@@ -73,6 +73,10 @@ type Local struct {
 	oldestTime  atomic.Int64 // of that revision
 	lastPeriods atomic.Pointer[filePeriods]
 
+	// reading keeps a join from replacing a file that a query has chosen. A join never waits for
+	// it, so a query may take it twice, and before mu.
+	reading sync.RWMutex
+
 	mu     sync.Mutex   // held while a file is written
 	files  []*localFile // without a gap, and up to next
 	next   wire.Rev
@@ -260,10 +264,17 @@ func (l *Local) step(to int64) (more bool, err error) {
 	if err = l.save(v); v.KV.WithUnremoved().CompactRev() >= l.next.Main {
 		err = nil // the next step finds the gap
 	}
+	// After a crash in a join, release 0.11.0 would delete all older files.
+	if err == nil && v.Level() >= wire.Level5 {
+		l.warn(l.joinSome())
+	}
 	return true, err
 }
 
-const causeSpace = "its local history had no more space"
+const (
+	causeSpace = "its local history had no more space"
+	causeFiles = "its local history had reached the limit of 32,768 files"
+)
 
 // verify deletes the files that do not lead to the member's data. current says that the view has
 // all entries of earlier runs.
@@ -331,16 +342,24 @@ func (l *Local) shorten(budget int64) (err error) {
 		switch {
 		case l.files[0].birth.expired(l.Clock, l.keep()):
 			l.cause = "its --history-keep is " + l.Keep.String()
-		case l.Bytes() <= budget && len(l.files) <= maxFiles:
+		case l.Bytes() > budget:
+			l.cutShort(causeSpace, "for lack of space", "limit-bytes", max(budget, 0))
+		case len(l.files) > maxFiles:
+			l.cutShort(causeFiles, "because it has at most 32,768 files")
+		default:
 			return nil
-		case l.cause != causeSpace:
-			l.cause = causeSpace
-			l.Logger.Warn("the local history is shorter than --history-keep, for lack of space",
-				"limit-bytes", max(budget, 0))
 		}
 		err = l.remove(0, l.cause)
 	}
 	return err
+}
+
+// cutShort warns once that files go before their time.
+func (l *Local) cutShort(cause, why string, fields ...any) {
+	if l.cause != cause {
+		l.cause = cause
+		l.Logger.Warn("the local history is shorter than --history-keep, "+why, fields...)
+	}
 }
 
 func (l *Local) remove(i int, cause string) error {

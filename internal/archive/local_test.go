@@ -263,7 +263,7 @@ func TestLocalHistoryWithADamagedFile(t *testing.T) {
 		name := r.fileNames()[1]
 		data, err := os.ReadFile(name)
 		require.NoError(t, err)
-		data[len(data)-len(appendSummary(nil, r.local.files[1]))-10]++
+		data[r.local.files[1].FilterAt-20]++
 		require.NoError(t, os.WriteFile(name, data, 0o600))
 		r.requireOldest(21, "damaged")
 		r.local.Stop()

@@ -34,6 +34,8 @@ func (l *Local) EndingAt(revision int64) endings.Ending {
 	if l.Keep == 0 {
 		return endings.Ending{}
 	}
+	l.reading.RLock()
+	defer l.reading.RUnlock()
 	l.mu.Lock()
 	f := l.fileUpTo(wire.Rev{Main: revision})
 	usable := l.proven && f != nil && f.From.Main <= revision

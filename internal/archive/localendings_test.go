@@ -15,7 +15,8 @@ import (
 
 func TestStoredEndingsStayReadable(t *testing.T) {
 	for fixture, want := range map[string]endings.Cause{"history1": endings.Unknown,
-		"history1-endings": endings.Deleted, "history1-summary": endings.Deleted} {
+		"history1-endings": endings.Deleted, "history1-summary": endings.Deleted,
+		"history1-filter": endings.Deleted} {
 		virtual(t, func(t *testing.T, w *world) {
 			const deleted = 5
 			r := w.recorder(namedLog(), t.TempDir())

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/state/endings"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -41,6 +42,10 @@ type localFile struct {
 	Keys      []byte        `json:"keys,omitempty"`      // see packPrefixes
 	StepsBack bool          `json:"stepsBack,omitempty"` // the clock has, between two periods
 	Keep      time.Duration `json:"keep,omitempty"`
+	Plain     int           `json:"plain,omitempty"` // bytes of the changes; 0 prevents a join
+
+	FilterAt     int64 `json:"filterAt,omitempty"` // see appendFilter
+	FilterBlocks int64 `json:"filterBlocks,omitempty"`
 
 	size  int64
 	birth birth
@@ -50,33 +55,55 @@ func (l *Local) path(from wire.Rev) string {
 	return filepath.Join(l.Dir, fmt.Sprintf("%016x-%08x", from.Main, from.Sub))
 }
 
+// localContent is what a new file gets.
+type localContent struct {
+	plain   []byte
+	keys    []string
+	times   []period
+	endings endings.Spans
+}
+
+func (c *localContent) add(change wire.Change) {
+	c.plain = appendChange(c.plain, change)
+	c.keys = append(c.keys, strings.Clone(change.KV.Key()))
+}
+
 // save writes the next changes to a file.
 func (l *Local) save(v *machine.View) (err error) {
 	f := &localFile{Format: localFormat, From: l.next, Written: l.Clock.now(),
 		Position: v.Position()}
 	f.birth = birth{f.Written, time.Now()}
 	f.Position.History = historyAt(v.History, v.Applied)
-	var plain []byte
-	var keys []string
+	var content localContent
 	f.Next, err = readDatabase(v.KV, Query{From: f.From, To: v.KV.Rev(), Previous: true},
 		func(c wire.Change) bool {
-			if len(plain) >= localFileBytes {
+			if len(content.plain) >= localFileBytes {
 				return false
 			}
-			plain = appendChange(plain, c)
-			keys = append(keys, strings.Clone(c.KV.Key()))
+			content.add(c)
 			return true
 		})
 	if err != nil {
 		return err
 	}
-	f.Times = l.times.between(f.From.Main, f.Next.Main)
-	if f.Endings, err = packEndings(v.Endings.Between(f.From.Main, f.Next.Main)); err != nil {
+	content.times = l.times.between(f.From.Main, f.Next.Main)
+	content.endings = v.Endings.Between(f.From.Main, f.Next.Main)
+	if err := l.write(f, &content); err != nil {
+		return err
+	}
+	l.files, l.next = append(l.files, f), f.Next
+	return nil
+}
+
+// write stores a file, counts its size, and turns f into its summary.
+func (l *Local) write(f *localFile, c *localContent) (err error) {
+	f.Times = c.times
+	if f.Endings, err = packEndings(c.endings); err != nil {
 		return err
 	}
 	data := bytes.NewBuffer(appendChecked(nil, f))
 	if err := (Keys{}).seal(data, func(w io.Writer) error {
-		_, err := w.Write(plain)
+		_, err := w.Write(c.plain)
 		return err
 	}); err != nil {
 		return err
@@ -85,13 +112,16 @@ func (l *Local) save(v *machine.View) (err error) {
 		return err
 	}
 	f.summarize()
-	f.Keys, f.Keep = packPrefixes(keys), l.Keep
-	whole := appendSummary(data.Bytes(), f)
+	slices.Sort(c.keys)
+	keys := slices.Compact(c.keys)
+	whole := appendFilter(data.Bytes(), f, keys)
+	// A file without changes counts as one byte, because 0 is an unknown size.
+	f.Keys, f.Keep, f.Plain = packPrefixes(keys), l.Keep, max(len(c.plain), 1)
+	whole = appendSummary(whole, f)
 	if err := replaceFile(l.path(f.From), whole); err != nil {
 		return err
 	}
 	f.size = int64(len(whole))
-	l.files, l.next = append(l.files, f), f.Next
 	l.bytes.Add(f.size)
 	return nil
 }
@@ -137,7 +167,6 @@ func (l *Local) load() error {
 		return err
 	}
 	var files []*localFile
-	var next birth
 	var unusable []string
 	for _, name := range slices.Backward(names) {
 		path := filepath.Join(l.Dir, name.Name())
@@ -145,22 +174,28 @@ func (l *Local) load() error {
 		if err != nil {
 			return err
 		}
-		if f != nil && l.path(f.From) == path &&
-			(files == nil || f.Next == files[len(files)-1].From) {
-			l.keptFor = max(l.keptFor, f.Keep)
-			next = next.before(f.Written, l.keep()/gapsInKeep)
-			f.birth = next
-			files = append(files, f)
-		} else {
+		n, fits := followers(files, f)
+		if !fits || l.path(f.From) != path {
 			unusable = append(unusable, path)
+			continue
 		}
+		for _, part := range files[n:] {
+			unusable = append(unusable, l.path(part.From))
+		}
+		l.keptFor = max(l.keptFor, f.Keep)
+		files = append(files[:n], f)
 	}
 	for _, path := range unusable {
 		l.Logger.Warn("deleting a file of the local history", "file", path,
-			"cause", "it is unfinished or damaged, or a later file is missing")
+			"cause", "it is unfinished, damaged or part of another file, or a later file is missing")
 		if err := os.Remove(path); err != nil {
 			return err
 		}
+	}
+	var next birth
+	for _, f := range files {
+		next = next.before(f.Written, l.keep()/gapsInKeep)
+		f.birth = next
 	}
 	slices.Reverse(files)
 	for _, f := range files {
@@ -169,6 +204,19 @@ func (l *Local) load() error {
 	}
 	l.files, l.loaded = files, true
 	return nil
+}
+
+// followers returns how many of the later files, the newest first, come after f. The others are
+// parts of f that a crash in a join has left. fits is false if there would be a gap after f.
+func followers(later []*localFile, f *localFile) (n int, fits bool) {
+	if f == nil {
+		return 0, false
+	}
+	n = len(later)
+	for n > 0 && later[n-1].From.Compare(f.Next) < 0 {
+		n--
+	}
+	return n, len(later) == 0 || (n > 0 && later[n-1].From == f.Next)
 }
 
 // localName matches the name of a file of the history, also while it is being written.
@@ -216,6 +264,18 @@ func readLocalHeader(path string) (*localFile, error) {
 	return f, err
 }
 
+// headerOf returns the first line of a file.
+func (l *Local) headerOf(f *localFile) (*localFile, error) {
+	header, err := readLocalHeader(l.path(f.From))
+	if err == nil && header == nil {
+		err = damaged("its first line is malformed")
+	}
+	if err != nil {
+		return nil, &ObjectError{l.path(f.From), err}
+	}
+	return header, nil
+}
+
 // readFile is readDatabase for a file. It also returns the size of the changes in it.
 func (l *Local) readFile(
 	f *localFile, q Query, take func(wire.Change) bool,
@@ -233,6 +293,9 @@ func (l *Local) readFile(
 		var c wire.Change
 		if c, rest, err = cutChange(rest); err != nil || c.Rev.Compare(q.From) < 0 {
 			continue
+		}
+		if c.Rev.Compare(f.Next) >= 0 { // a join has replaced the file, and has then failed
+			break
 		}
 		if c.Rev.Main > q.To || q.Keys.Contains(c.KV.Key()) && !take(c) {
 			return c.Rev, len(plain), nil

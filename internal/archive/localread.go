@@ -16,6 +16,7 @@ const (
 	scanBytes     = 16 << 20
 	scanFiles     = 256
 	scanRevisions = 4096
+	filterCost    = 4096 // the bytes that the disk reads for one block of a filter
 )
 
 // Query selects changes.
@@ -66,6 +67,9 @@ func (l *Local) Now() time.Time { return l.Clock.exact() }
 // Changes gives some changes to take, in order, until that refuses one. It returns where to
 // continue. After an error, the caller must drop what it has taken.
 func (l *Local) Changes(v *machine.View, q Query, take func(wire.Change) bool) (wire.Rev, error) {
+	l.reading.RLock()
+	defer l.reading.RUnlock()
+	key, single := q.Keys.Single()
 	bytes := 0
 	for files := 0; q.From.Main <= q.To && files < scanFiles && bytes < scanBytes; {
 		f, err := l.fileWith(v, q.From)
@@ -77,6 +81,10 @@ func (l *Local) Changes(v *machine.View, q Query, take func(wire.Change) bool) (
 		}
 		if !f.mayHave(q.Keys) {
 			q.From = f.Next
+			continue
+		}
+		if single && l.lacks(f, key) {
+			q.From, bytes = f.Next, bytes+filterCost
 			continue
 		}
 		files++

@@ -216,12 +216,13 @@ func BenchmarkLocalHistoryByAge(b *testing.B) {
 				f.Times = append(f.Times, period{n, n, n * 1000, n*1000 + 1000})
 				keys = append(keys, fmt.Sprint("queues/mails/", n))
 			}
-			f.Keys = packPrefixes(keys)
+			filter := appendFilter(nil, f, keys)
+			f.Keys, f.FilterAt = packPrefixes(keys), f.FilterAt+perFile*64
 			f.summarize()
 			// A hole stands for the periods and the changes, which must not be read.
 			file, err := os.Create(l.path(f.From))
 			require.NoError(b, err)
-			_, err = file.WriteAt(appendSummary(nil, f), perFile*64)
+			_, err = file.WriteAt(appendSummary(filter, f), perFile*64)
 			require.NoError(b, err)
 			require.NoError(b, file.Close())
 		}
@@ -239,6 +240,17 @@ func BenchmarkLocalHistoryByAge(b *testing.B) {
 					return f.mayHave(quiet)
 				}))
 			}
+		})
+		b.Run(fmt.Sprintf("look-in-a-busy-folder/%dd", days), func(b *testing.B) {
+			inVain, looks := 0, 0
+			for ; b.Loop(); looks++ {
+				for _, f := range l.files { // at worst, each summary has the folder
+					if !l.lacks(f, fmt.Sprint("queues/mails/other", looks)) {
+						inVain++
+					}
+				}
+			}
+			b.ReportMetric(float64(inVain)/float64(looks), "files-read/op")
 		})
 	}
 }

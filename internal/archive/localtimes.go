@@ -63,12 +63,9 @@ func (l *Local) periodsOf(f *localFile) ([]period, error) {
 	if last := l.lastPeriods.Load(); last != nil && last.file == f {
 		return last.all, nil
 	}
-	header, err := readLocalHeader(l.path(f.From))
-	if err == nil && header == nil {
-		err = damaged("its first line is malformed")
-	}
+	header, err := l.headerOf(f)
 	if err != nil {
-		return nil, &ObjectError{l.path(f.From), err}
+		return nil, err
 	}
 	l.lastPeriods.Store(&filePeriods{f, header.Times})
 	return header.Times, nil
@@ -80,6 +77,8 @@ func (l *Local) savedTimeOf(revision int64) int64 {
 	if oldest == 0 || revision >= l.unsaved.Load() {
 		return 0
 	}
+	l.reading.RLock()
+	defer l.reading.RUnlock()
 	l.mu.Lock()
 	f := l.fileWithPeriod(revision)
 	l.mu.Unlock()
@@ -92,6 +91,8 @@ func (l *Local) savedTimeOf(revision int64) int64 {
 
 // timesAround returns all times, of which those far from one time are only outlines.
 func (l *Local) timesAround(at time.Time) (*times, error) {
+	l.reading.RLock()
+	defer l.reading.RUnlock()
 	l.mu.Lock()
 	var files []*localFile
 	if l.proven {
