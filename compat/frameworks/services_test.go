@@ -45,8 +45,8 @@ func TestGoZeroIsAServiceAndNoElection(t *testing.T) {
 	testtime.Until(t, "the publishers watch their keys", func() bool {
 		return runCairn(t, server, "locks") == "No locks were found.\n"
 	})
-	require.Regexp(t, `^SERVICE.*\n(order.rpc +10.0.0.[12]:8080 .* of 10s .* go-zero +-\n){2}`+
-		`pay.rpc +10.0.0.3:8080 .* host:port +-\n$`, runCairn(t, server, "services"))
+	require.Regexp(t, `^SERVICE.*\n(order.rpc +10.0.0.[12]:8080 +go-zero +-\n){2}`+
+		`pay.rpc +10.0.0.3:8080 +host:port +-\n$`, runCairn(t, server, "services"))
 }
 
 func TestAnElectionOfAddressesIsNoService(t *testing.T) {
@@ -89,8 +89,8 @@ func TestTheValuesOfKratosAndOfEtcdAreInstances(t *testing.T) {
 
 	lines := strings.Split(runCairn(t, server, "services"), "\n")
 	require.Len(t, lines, 4)
-	require.Regexp(t, "^/microservices/order +grpc://10.0.0.1:9000 .* Kratos +version=v2 zone=b$", lines[1])
-	require.Regexp(t, "^web +10.0.0.2:80 .* endpoints +weight=2$", lines[2])
+	require.Regexp(t, "^/microservices/order +grpc://10.0.0.1:9000 +Kratos +version=v2 zone=b$", lines[1])
+	require.Regexp(t, "^web +10.0.0.2:80 +endpoints +weight=2$", lines[2])
 }
 
 func TestGoZeroFollowsASetting(t *testing.T) {

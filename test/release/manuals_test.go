@@ -25,20 +25,10 @@ const manualSteps = "^TestCommands|AsPrinted$"
 type manualAmendment struct{ file, old, new string }
 
 // manualAmendments are for the manual of the newest release, by its version.
-var manualAmendments = map[string][]manualAmendment{"0.10.0": {
-	// A printed command names its cluster, and the tests do not use the default endpoint.
-	{"commands_test.go", "strings.ReplaceAll(string(b), dir, readersDir)",
-		`strings.NewReplacer(dir, readersDir, " --endpoints http://"+client, "")` +
-			".Replace(string(b))"},
-	// The table of tasks has further columns before the task.
-	{"cookbook/queue.md", "TASK\n1799155200418230114  failed   -         mail to nobody",
-		"...\n1799155200418230114  failed   - ..."},
-	// The error names the new way to pass a variable on.
-	{"guide/run.md", "key, and set that variable where you start the program",
-		"key, or pass it on with --allow PATH"},
-	// The table of services has further columns.
-	{"guide/service.md", "RENEWED BY", "RENEWED BY ..."},
-	{"cookbook/service-discovery.md", "RENEWED BY", "RENEWED BY ..."},
+var manualAmendments = map[string][]manualAmendment{"0.11.0": {
+	// The table of services is for people, and has lost the columns of the lease.
+	{"guide/service.md", "LEASE             TIME LEFT   RENEWED BY       ", ""},
+	{"guide/frameworks.md", "LEASE             TIME LEFT       RENEWED BY       ", ""},
 }}
 
 // Each release has the tests that follow its manual. They run here with today's program.

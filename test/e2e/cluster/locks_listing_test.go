@@ -35,7 +35,7 @@ func TestListingsOfLocksAndServices(t *testing.T) {
 		{"root", "locks", "", `secret +leader +red\\x1b\[31m +\d+` + lease + `root, 127\.0\.0\.1:`},
 		{"shop", "locks", "", `^NAME.*\nshop/job +holder +- +\d+` + lease +
 			`-\nshop/job +waiting.*\n$`},
-		{"shop", "services", "", `^SERVICE.*\nshop/web +a:1` + lease + `-\n$`},
+		{"shop", "services", "", `^SERVICE +ADDRESS\nshop/web +a:1\n$`},
 		{"shop", "services", "-wjson",
 			`"key":"shop/web/a:1",.*"state":"INSTANCE",.*"value":"a:1"`},
 		{"shop", "locks", "secret", `^Error: etcdserver: permission denied\n$`},

@@ -83,7 +83,7 @@ func TestEachCommandTouchesOnlyTheKeysOfItsRole(t *testing.T) {
 	if os.Getenv("ETCD_PROGRAM") == "" { // an etcd has no such lists
 		require.Regexp(t, `^NAME.*\nshop/deploy +holder .*\n\nNAME.*\nshop/backup .* ok\n$`,
 			s.output("locks", "shop/"))
-		require.Regexp(t, `^SERVICE.*\nshop +10.0.0.1:80 .*\nNo running instance 10.0.0.2:80 .*\n$`,
+		require.Regexp(t, `^SERVICE.*\nshop +10.0.0.1:80\b.*\nNo running instance 10.0.0.2:80 .*\n$`,
 			s.output("services", "shop/"))
 	}
 	unchanged("run, render, queue and the lists")

@@ -107,11 +107,11 @@ func withoutDrained(page *inspectpb.GroupsPage) *inspectpb.GroupsPage {
 	return listed
 }
 
-// serviceTable has the columns behind those of the lease only if they tell anything.
+// serviceTable has the columns behind the address only if they tell anything.
 func serviceTable(page *inspectpb.GroupsPage, services []overview.Service) groupTable {
-	columns := append([]column{{"ADDRESS", func(p *inspectpb.Participant) string {
+	columns := []column{{"ADDRESS", func(p *inspectpb.Participant) string {
 		return cmp.Or(strings.Join(p.Addresses, ","), p.Value)
-	}}}, leaseColumns...)
+	}}}
 
 	recorded := map[string]overview.Instance{}
 	for _, s := range services {

@@ -28,14 +28,15 @@ func TestServicesShowAddressesAndMetadata(t *testing.T) {
 		"/skydns/local/example/api/1", `{"host":"10.0.0.5","port":80}`,
 		"web/node-1", "d:1", "session/7", "ann")
 	m.Put(0, "config/database", "db:5432")
-	require.Regexp(t, `^SERVICE +ADDRESS +LEASE +TIME LEFT +RENEWED BY +LAYOUT +METADATA
-/micro/registry/mail +b:1 +\w{16} .* of 1h0m0s .* go-micro +-
+	require.Regexp(t, `^SERVICE +ADDRESS +LAYOUT +METADATA
+/micro/registry/mail +b:1 +go-micro +-
 /microservices/order +grpc://a:1,http://a:2 .* Kratos +version=v2
 /skydns/local/example/api +10.0.0.5:80 .* CoreDNS +-
 kitex/registry-etcd/pay +c:1 .* Kitex +weight=10 zone=\\x1b
 traefik/http/services/api +http://e:1 .* Traefik +-
 web +d:1 .* host:port +-
 $`, m.OK("services"))
+	require.Regexp(t, `"lease":"\d+",.*"left":"\d+",.*"ttl":"3600"`, m.OK("services web/ -w json"))
 	require.Equal(t, "No locks were found.\n", m.OK("locks"))
 
 	m.AllowOnly("read web/ --prefix")
@@ -56,7 +57,7 @@ func TestAnElectionOrARegistry(t *testing.T) {
 
 	require.Regexp(t, "\ndecimal +unknown .*\ndecimal +unknown .*\nhex +leader .*\nhex +waiting .*\n"+
 		"decimal may be a service: .*\nhex may be a service: ", m.OK("locks"))
-	require.Regexp(t, "\ndecimal +a:1 .* go-zero .*\ndecimal +b:1 .*\nhex +a:1 .*\nhex +b:1 .*\n"+
+	require.Regexp(t, "\ndecimal +a:1 +go-zero .*\ndecimal +b:1 .*\nhex +a:1 .*\nhex +b:1 .*\n"+
 		"decimal may be an election: .*\nhex may be an election: ", m.OK("services"))
 
 	stdout, _ := m.Run(0, "", "locks hex/")

@@ -66,9 +66,9 @@ func TestOnlyServingAddressesAreInTheTable(t *testing.T) {
 		[]string{"web/e:1", `{"Addr":"e:1"}`})...)
 
 	stdout, stderr := m.Run(0, "", "services")
-	require.Regexp(t, `^SERVICE +ADDRESS +LEASE +TIME LEFT +RENEWED BY +MACHINE +STATE +SETTINGS
-web +a:1 .* vm-a +healthy +7
-web +e:1 .* - +- +-
+	require.Regexp(t, `^SERVICE +ADDRESS +MACHINE +STATE +SETTINGS
+web +a:1 +vm-a +healthy +7
+web +e:1 +- +- +-
 $`, stdout)
 	require.Regexp(t, `^
 NOT LISTED +ADDRESS +MACHINE +STATE +SETTINGS +SINCE +CAUSE
