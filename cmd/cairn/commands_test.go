@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -123,5 +124,38 @@ func TestACommandBuildsOnlyItsPartOfTheTree(t *testing.T) {
 		for _, name := range group.names {
 			require.NotNil(t, all.find(name), name)
 		}
+	}
+}
+
+func TestHelpShowsASwitchByItsNameAlone(t *testing.T) {
+	var check func(c *cobra.Command, path []string)
+	check = func(c *cobra.Command, path []string) {
+		var out bytes.Buffer
+		args := append(slices.Clone(path[1:]), "--help")
+		ctl := etcdctlProgram("cairn", args, nil)
+		ctl.Stdout, ctl.Stderr = &out, &out
+		switch tree := treeWith(path[0]); {
+		case tree.runners[tree.find(path[0])] == nil:
+			runCommand(append(path, "--help"), &out, &out)
+		case path[0] == "utl":
+			p := utl("cairn utl", args)
+			p.Stdout = &out
+			p.Run()
+		case path[0] == "ctl" && c.Name() == "options":
+			ctl.Args = path[1:]
+			ctl.Run()
+		case path[0] == "ctl":
+			ctl.Run()
+		default:
+			return // the help of a short form is that of ctl. The others do not use pflag
+		}
+		require.NotEmpty(t, out.String(), path)
+		require.NotRegexp(t, `\[=true|default false`, out.String(), path)
+		for _, sub := range c.Commands() {
+			check(sub, append(slices.Clone(path), sub.Name()))
+		}
+	}
+	for _, c := range newCommandTree().root.Commands() {
+		check(c, []string{c.Name()})
 	}
 }

@@ -5,11 +5,14 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/cairn-kv/cairn/internal/cli/frame/layout"
 )
 
 // SetKubeFlagsApart lists some flags at the end of the help, because most users have no Kubernetes.
 // Completions and man pages still have them.
 func SetKubeFlagsApart(cmd *cobra.Command, names ...string) {
+	layout.UsePlainSwitches(cmd) // it does not inherit that, because it has a function of its own
 	usual := cmd.UsageFunc()
 	cmd.SetUsageFunc(func(c *cobra.Command) error {
 		var apart pflag.FlagSet
@@ -22,6 +25,7 @@ func SetKubeFlagsApart(cmd *cobra.Command, names ...string) {
 		if err := usual(c); err != nil {
 			return err
 		}
+		layout.PlainSwitches(&apart)
 		_, err := fmt.Fprint(c.OutOrStderr(), "\nFlags for Kubernetes:\n", apart.FlagUsages())
 		return err
 	})

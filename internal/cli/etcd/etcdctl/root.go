@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/app/lockcmd"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/cli/frame/layout"
 	"github.com/cairn-kv/cairn/internal/cli/frame/unused"
 )
 
@@ -41,6 +42,7 @@ func (p *Program) newSession() *frame.Session {
 		RunE:          frame.ShowHelp,
 	}
 	a := frame.NewSession(&p.Program, root)
+	layout.UsePlainSwitches(root)
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		adaptHelp(a, cmd)

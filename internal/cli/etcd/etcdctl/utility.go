@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn/internal/cli/frame"
+	"github.com/cairn-kv/cairn/internal/cli/frame/layout"
 )
 
 func versionCommand(a *frame.Session) *cobra.Command {
@@ -31,6 +32,7 @@ func optionsCommand(a *frame.Session) *cobra.Command {
 				visible.Hidden = false
 				shown.AddFlag(&visible)
 			})
+			layout.PlainSwitches(shown)
 			fmt.Fprintf(a.Stdout, "The following options can be passed to any command:\n\n%s",
 				shown.FlagUsages())
 		},

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/cli/admin/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/etcd/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/frame/layout"
 	"github.com/cairn-kv/cairn/internal/cli/frame/unused"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -67,6 +68,7 @@ func (p Program) run(command func(*app) *cobra.Command) int {
 	a := &app{Program: p}
 	c := command(a)
 	unused.RefuseUnknownCommands(c)
+	layout.UsePlainSwitches(c)
 	c.SilenceErrors, c.SilenceUsage = true, true
 	if a.Name != "" {
 		c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: a.Name}
