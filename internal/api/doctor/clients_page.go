@@ -48,11 +48,23 @@ func (p ClientsPage) Found() (found []Finding) {
 	return found
 }
 
-// WithClients returns the findings of the cluster, and then those of its clients. Beside a severe
-// finding, it is no news that the programs are unknown.
+// slowCodes are the findings about something that works, but takes long.
+var slowCodes = []string{"behind", "calls-wait", "far-member", "slow-disk", "slower-disk",
+	"tasks-old", "uneasy-disk"}
+
+// WithClients returns the findings of the cluster, and then those of its clients. What is only slow
+// comes last. Beside a severe finding, it is no news that the programs are unknown.
 func WithClients(found, ofClients []Finding) []Finding {
 	broken := slices.ContainsFunc(found, func(f Finding) bool { return f.Severe })
-	return slices.DeleteFunc(slices.Concat(found, ofClients), func(f Finding) bool {
-		return broken && f.Code == ProgramsUnknownCode
-	})
+	var first, slow []Finding
+	for _, f := range slices.Concat(found, ofClients) {
+		switch {
+		case broken && f.Code == ProgramsUnknownCode:
+		case !f.Severe && slices.Contains(slowCodes, f.Code):
+			slow = append(slow, f)
+		default:
+			first = append(first, f)
+		}
+	}
+	return append(first, slow...)
 }

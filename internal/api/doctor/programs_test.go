@@ -64,3 +64,14 @@ func TestUnknownProgramsAreNewsOnlyInAClusterThatWorks(t *testing.T) {
 	require.Len(t, WithClients([]Finding{{}}, unknown), 2)
 	require.Equal(t, []Finding{{Severe: true}}, WithClients([]Finding{{Severe: true}}, unknown))
 }
+
+func TestWhatHasFailedComesBeforeWhatIsSlow(t *testing.T) {
+	ofCluster := []Finding{{Code: "slow-disk", Severe: true}, {Code: "uneasy-disk"},
+		{Code: "far-member"}, {Code: "upgrade-unfinished"}}
+	var codes []string
+	for _, f := range WithClients(ofCluster, Programs(failedJobs("backup"))) {
+		codes = append(codes, f.Code)
+	}
+	require.Equal(t, []string{"slow-disk", "upgrade-unfinished", "job-failed", "uneasy-disk",
+		"far-member"}, codes)
+}
