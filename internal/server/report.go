@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/console"
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
@@ -26,6 +27,7 @@ func (s *Server) report() *admin.Report { return &admin.Report{Member: s.host, O
 func (s *Server) newInspect() *inspect.Server {
 	charted := s.latencies
 	charted.Failed = s.calls.Failed
+	v2 := access.NewHTTP(s.host.View, access.HTTPConfig{Users: s.users, V2: s.cfg.EnableV2})
 	return inspect.New(inspect.Config{
 		Member:  s.host,
 		Access:  s.rpc.Access(),
@@ -41,6 +43,7 @@ func (s *Server) newInspect() *inspect.Server {
 		Color:   s.cfg.ClusterColor,
 		CanEdit: s.cfg.Console != console.ReadOnly,
 
+		ShowsV2Key:   v2.ShowsV2Key,
 		Latencies:    charted,
 		Certificates: &s.clientCerts,
 		Verdict:      s.host.Verdict,

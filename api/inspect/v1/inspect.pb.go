@@ -3074,6 +3074,7 @@ type AccessRequest struct {
 	RangeEnd      []byte                 `protobuf:"bytes,3,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
 	Write         bool                   `protobuf:"varint,4,opt,name=write,proto3" json:"write,omitempty"`
 	Everybody     bool                   `protobuf:"varint,5,opt,name=everybody,proto3" json:"everybody,omitempty"` // lists all users who may, instead of one
+	V2            bool                   `protobuf:"varint,6,opt,name=v2,proto3" json:"v2,omitempty"`               // asks only for in_v2
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3143,6 +3144,13 @@ func (x *AccessRequest) GetEverybody() bool {
 	return false
 }
 
+func (x *AccessRequest) GetV2() bool {
+	if x != nil {
+		return x.V2
+	}
+	return false
+}
+
 type AccessAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Allowed       bool                   `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
@@ -3151,8 +3159,9 @@ type AccessAnswer struct {
 	UserCount     int64                  `protobuf:"varint,4,opt,name=user_count,json=userCount,proto3" json:"user_count,omitempty"` // all users
 	Readable      []*Interval            `protobuf:"bytes,5,rep,name=readable,proto3" json:"readable,omitempty"`                     // everything that the user may read
 	Writable      []*Interval            `protobuf:"bytes,6,rep,name=writable,proto3" json:"writable,omitempty"`
-	History       string                 `protobuf:"bytes,7,opt,name=history,proto3" json:"history,omitempty"`     // ID of the history of the cluster; empty if it has none
-	Ancestors     []string               `protobuf:"bytes,8,rep,name=ancestors,proto3" json:"ancestors,omitempty"` // IDs of the histories that it continues, the parent first
+	History       string                 `protobuf:"bytes,7,opt,name=history,proto3" json:"history,omitempty"`        // ID of the history of the cluster; empty if it has none
+	Ancestors     []string               `protobuf:"bytes,8,rep,name=ancestors,proto3" json:"ancestors,omitempty"`    // IDs of the histories that it continues, the parent first
+	InV2          bool                   `protobuf:"varint,9,opt,name=in_v2,json=inV2,proto3" json:"in_v2,omitempty"` // with v2: the v2 API has key, and the caller may read it there
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3241,6 +3250,13 @@ func (x *AccessAnswer) GetAncestors() []string {
 		return x.Ancestors
 	}
 	return nil
+}
+
+func (x *AccessAnswer) GetInV2() bool {
+	if x != nil {
+		return x.InV2
+	}
+	return false
 }
 
 type UserGrant struct {
@@ -3812,13 +3828,14 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\acreated\x18\x05 \x01(\bR\acreated\x12\x12\n" +
 	"\x04size\x18\x06 \x01(\x03R\x04size\x12\x14\n" +
 	"\x05lease\x18\a \x01(\x03R\x05lease\x128\n" +
-	"\x06ending\x18\b \x01(\x0e2 .cairn.inspect.v1.Version.EndingR\x06ending\"\x86\x01\n" +
+	"\x06ending\x18\b \x01(\x0e2 .cairn.inspect.v1.Version.EndingR\x06ending\"\x96\x01\n" +
 	"\rAccessRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x03 \x01(\fR\brangeEnd\x12\x14\n" +
 	"\x05write\x18\x04 \x01(\bR\x05write\x12\x1c\n" +
-	"\teverybody\x18\x05 \x01(\bR\teverybody\"\xcb\x02\n" +
+	"\teverybody\x18\x05 \x01(\bR\teverybody\x12\x0e\n" +
+	"\x02v2\x18\x06 \x01(\bR\x02v2\"\xe0\x02\n" +
 	"\fAccessAnswer\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12'\n" +
 	"\x02by\x18\x02 \x01(\v2\x17.cairn.inspect.v1.GrantR\x02by\x121\n" +
@@ -3828,7 +3845,8 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\breadable\x18\x05 \x03(\v2\x1a.cairn.inspect.v1.IntervalR\breadable\x126\n" +
 	"\bwritable\x18\x06 \x03(\v2\x1a.cairn.inspect.v1.IntervalR\bwritable\x12\x18\n" +
 	"\ahistory\x18\a \x01(\tR\ahistory\x12\x1c\n" +
-	"\tancestors\x18\b \x03(\tR\tancestors\"H\n" +
+	"\tancestors\x18\b \x03(\tR\tancestors\x12\x13\n" +
+	"\x05in_v2\x18\t \x01(\bR\x04inV2\"H\n" +
 	"\tUserGrant\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12'\n" +
 	"\x02by\x18\x02 \x01(\v2\x17.cairn.inspect.v1.GrantR\x02by\"j\n" +

@@ -30,6 +30,8 @@ func (s *Server) Access(
 	switch {
 	case err != nil:
 		return nil, err
+	case q.V2:
+		return &inspectpb.AccessAnswer{InV2: s.cfg.ShowsV2Key(who, string(q.Key))}, nil
 	case !v.Enabled:
 		return &inspectpb.AccessAnswer{Allowed: true, Readable: intervals([]wire.Range{{}}),
 			Writable: intervals([]wire.Range{{}}), History: history, Ancestors: ancestors}, nil

@@ -39,6 +39,8 @@ type Member interface {
 type Config struct {
 	Member Member
 	Access *access.GRPC
+	// ShowsV2Key is that of access.HTTP.
+	ShowsV2Key func(who auth.Identity, key string) bool
 	// Allow counts a call for the limits of operations per second.
 	Allow func(ctx context.Context, count func(*access.Cost)) error
 	// Report returns the report of this member.

@@ -169,7 +169,9 @@ func (r refusal) Error() string { return r.text }
 
 var (
 	errNotFound = refusal{http.StatusNotFound, "the key does not exist"}
-	errChanged  = refusal{http.StatusPreconditionFailed,
+	errOnlyInV2 = refusal{http.StatusNotFound,
+		"the key does not exist in the v3 API. The v2 API has it: ask below /v2/keys/"}
+	errChanged = refusal{http.StatusPreconditionFailed,
 		"the key is not as If-Match or If-None-Match demands: read it again"}
 	// A GET could not tell that the stored bytes are packed.
 	errEncoded = refusal{http.StatusUnsupportedMediaType,

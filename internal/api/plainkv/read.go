@@ -1,11 +1,14 @@
 package plainkv
 
 import (
+	"errors"
 	"net/http"
 	"strconv"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 )
 
 // deletionPause delays the 404 for a wait that still has the tag of a deleted key. Since 8.7, curl
@@ -52,10 +55,23 @@ func (x *exchange) serveKey() error {
 	err := x.read(q, 0, func(r *pb.RangeResponse) {
 		refused = x.respondWith(r)
 	})
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case errors.Is(refused, errNotFound) && x.isInV2():
+		return errOnlyInV2
 	}
 	return refused
+}
+
+// isInV2 asks in the name of the sender, so it tells nothing that /v2/keys would hide.
+func (x *exchange) isInV2() bool {
+	if !x.handler.View().Tree.Used() {
+		return false // most clusters have no such keys, and their misses cost no further call
+	}
+	q, answer := &inspectpb.AccessRequest{Key: []byte(x.key), V2: true}, &inspectpb.AccessAnswer{}
+	err := x.call(inspectpb.Inspect_Access_FullMethodName, q, answer, 0, nil)
+	return err == nil && answer.InV2
 }
 
 func (x *exchange) respondWith(r *pb.RangeResponse) error {

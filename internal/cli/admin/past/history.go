@@ -367,8 +367,7 @@ func (h *history) finish() error {
 		return err
 	}
 	if h.printed == nil {
-		h.Note("Found no change of %q since %v. Keys of the v2 API are not listed.", h.Prefix,
-			h.since)
+		h.Note("Found no change of %q since %v.", h.Prefix, h.since)
 		if h.Exact {
 			h.Note("Add --prefix for all keys that begin with it.")
 		}

@@ -41,7 +41,11 @@ func (h *history) fromCluster(ctx context.Context, c *client.Client) error {
 			return err
 		}
 	}
-	return h.finish()
+	err := h.finish()
+	if err == nil && h.printed == nil {
+		h.NoteV2(ctx, c, h.Prefix)
+	}
+	return err
 }
 
 // Search calls each for the changes that the cluster has. While found is false, it goes on with

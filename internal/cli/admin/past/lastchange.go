@@ -54,6 +54,7 @@ func (o *OldKeys) LastChange(ctx context.Context, c *client.Client, flags string
 	edits := h.runs.Edits(1)
 	edit, ok := undo.Offered(edits)
 	if !ok {
+		h.NoteV2(ctx, c, o.Prefix)
 		return Offer{}, o.noChange(h)
 	}
 	// The mark of a change that still runs may have revisions whose keys were not read.

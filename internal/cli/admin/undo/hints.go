@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,11 +65,16 @@ func (u *undo) checkPrefix(ctx context.Context, c *client.Client) error {
 		u.warnOfNewerState(ctx, c)
 		return errors.New(text + ". Check the name, or use a backup from before the deletion")
 	}
-	u.Note("%s", noV2)
+	u.noteV2(ctx, c)
 	return errors.New(text + ". Check the name, or name a moment before the deletion")
 }
 
-const noV2 = "Undo does not cover keys of the v2 API. Only a restore brings them back."
+// noteV2 is for an undo that has found no key. It also speaks if v2 has none: the key that the user
+// misses may have been deleted there.
+func (u *undo) noteV2(ctx context.Context, c *client.Client) {
+	u.Note("%s.", cmp.Or(u.V2Hint(ctx, c, u.Prefix),
+		"Undo does not cover keys of the v2 API. Only a restore brings them back"))
+}
 
 // hintAtPlan follows the summary of a plan with writes.
 func (u *undo) hintAtPlan(ctx context.Context, c *client.Client) {

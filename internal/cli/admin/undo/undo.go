@@ -261,6 +261,9 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		return err
 	}
 	u.summarize(u.plan.Compared)
+	if u.plan.Compared == 0 {
+		u.noteV2(ctx, c)
+	}
 	if u.plan.Writes.Count == 0 && u.yes && u.ambiguous {
 		return errors.New("the last change has nothing to bring back. Nothing was written. " +
 			"For another deletion, run the command that is printed above")
@@ -377,9 +380,6 @@ func (u *undo) summarize(keys int64) {
 	}
 	if len(left) > 0 {
 		u.Say("Left alone: %s.", strings.Join(left, ", "))
-	}
-	if keys == 0 {
-		u.Note("%s", noV2)
 	}
 	u.summarizeLeases()
 	u.summarizeLeft()

@@ -68,7 +68,8 @@ func list(ctx context.Context, a *frame.Session, c *client.Client, name string) 
 		return a.Print(frame.View{Simple: line, JSON: e})
 	})
 	if err == nil && !found {
-		a.Note("No key begins with %q. For the keys of the v2 API: cairn ctl2 ls", prefix)
+		a.Note("No key begins with %q.", prefix)
+		a.NoteV2(ctx, c, prefix)
 	}
 	return err
 }

@@ -61,6 +61,9 @@ func (o *options) examineFiles(s *rollout.Settings, effect io.Writer) error {
 		if err != nil {
 			return err
 		}
+		if len(kvs) == 0 {
+			return emptyPrefixError(folder.Prefix)
+		}
 		if err := folder.Check(kvs); err != nil {
 			return err
 		}

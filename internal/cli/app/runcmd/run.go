@@ -69,8 +69,12 @@ halts. While the cluster is down, the program starts with the last stable settin
 
 // replaceProcess is for a program that needs nothing of cairn after its start.
 func (o *options) replaceProcess(a *frame.Session, cmd *cobra.Command) error {
+	cluster, err := a.Configure(cmd, frame.TextOnly)
+	if err != nil {
+		return o.notStarted(err)
+	}
 	var settings *rollout.Settings
-	err := a.WithCluster(cmd, frame.TextOnly, func(ctx context.Context, c *client.Client) error {
+	err = a.WithClient(cmd, cluster, func(ctx context.Context, c *client.Client) error {
 		newest, err := o.readOnce(ctx, a, c)
 		if err != nil {
 			return err
@@ -82,7 +86,7 @@ func (o *options) replaceProcess(a *frame.Session, cmd *cobra.Command) error {
 		err = o.writeFiles(a, settings)
 	}
 	if err != nil {
-		return o.notStarted(err)
+		return o.notStarted(withV2Hint(a, err, *cluster))
 	}
 	r := supervise.Replace(o.program, o.environOf(settings))
 	return frame.WithCode(r.Code, errors.New(r.Failure))

@@ -2,9 +2,11 @@ package runcmd
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/app/supervise"
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/programs/keylayout"
@@ -44,7 +46,7 @@ func (o *options) examine(s *rollout.Settings) (effect string, refusal error) {
 		case len(l.keys) == 0 && (i == 0 || !o.watch):
 			// After a typing mistake, production would get the defaults. But for a program that
 			// follows its settings, an override may begin and end.
-			return "", errNoKey(l.prefix)
+			return "", emptyPrefixError(l.prefix)
 		case len(l.keys) > maxSettings:
 			return "", fmt.Errorf("%q has %d keys, and at most %d can be variables: name a longer "+
 				"prefix", l.prefix, len(l.keys), maxSettings)
@@ -62,8 +64,28 @@ func (o *options) examine(s *rollout.Settings) (effect string, refusal error) {
 	return string(sum.Sum(nil)), supervise.CheckSize(o.program, o.environWith(variables))
 }
 
-func errNoKey(prefix string) error {
-	return fmt.Errorf("no key is below %q: `cairn ls` shows the prefixes", prefix)
+// emptyPrefixError is a prefix that has no key.
+type emptyPrefixError string
+
+func (e emptyPrefixError) Error() string {
+	return fmt.Sprintf("no key is below %q: `cairn ls` shows the prefixes", string(e))
+}
+
+// withV2Hint adds to an error about an empty prefix that the v2 API has it.
+func withV2Hint(a *frame.Session, err error, cluster client.Config) error {
+	prefix, isEmpty := errors.AsType[emptyPrefixError](err)
+	if !isEmpty {
+		return err
+	}
+	c, failure := frame.Dial(cluster)
+	if failure != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	if hint := a.V2Hint(a.Context, c, string(prefix)); hint != "" {
+		return fmt.Errorf("%w. %s", err, hint)
+	}
+	return err
 }
 
 // layersOf returns those of --env.

@@ -55,7 +55,7 @@ func (o *options) supervise(a *frame.Session, cmd *cobra.Command) error {
 	})
 	switch {
 	case err != nil:
-		return o.notStarted(err)
+		return o.notStarted(withV2Hint(a, err, *cluster))
 	case result.NotStarted:
 		return frame.WithCode(result.Code, errors.New(result.Failure))
 	case result.Code != 0:

@@ -176,7 +176,11 @@ func getCommand(a *frame.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return out.Print(frame.GetView(resp, o.valueOnly, o.countOnly))
+			err = out.Print(frame.GetView(resp, o.valueOnly, o.countOnly))
+			if resp.Count == 0 {
+				a.NoteV2(ctx, c, key)
+			}
+			return err
 		},
 	}
 	o.addTo(cmd.Flags())
