@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Remembers which steps have passed with which inputs: all files of the tree, the built program, the
-# step's commands, and the tools. No input is listed by hand, so none can be forgotten. All clones
-# of a user share the results. Each step has a folder with these files:
+# Remembers which steps have passed with which inputs: all files that the step gets, the built
+# program, the step's commands, and the tools. No input is listed by hand, so none can be forgotten.
+# All clones of a user share the results. Each step has a folder with these files:
 #
 #   KEY.passed   the times of a pass with the inputs KEY, and then the tools that it had
 #   KEY.failed   the log of a failure with these inputs
@@ -10,7 +10,7 @@
 # shellcheck disable=SC2154 # the variables of runner.sh and of .ci/run
 
 results=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/results
-tree='' commit='' program_hash=''
+tree='' code='' commit='' program_hash=''
 
 short_hash() { sha256sum | cut -c 1-24; }
 
@@ -24,6 +24,21 @@ read_tree() {
 
 tree_is_unchanged() { [ "$(read_tree "$work/index.now")" = "$tree" ]; }
 
+# read_code prints the hash of the tree without its pages.
+read_code() {
+	local -x GIT_INDEX_FILE=$work/index.code
+	git read-tree "$tree"
+	git ls-files -z '*.md' | git update-index -z --force-remove --stdin
+	git write-tree
+}
+
+# copy_code writes exactly the files of $code. The copy shares the history of git, and bin.
+copy_code() {
+	GIT_INDEX_FILE=$work/index.code git checkout-index --all --prefix="$work/code/"
+	echo "gitdir: $(git rev-parse --absolute-git-dir)" >"$work/code/.git"
+	ln -s "$PWD/bin" "$work/code/bin"
+}
+
 # read_inputs builds the program, and reads the inputs that all steps have.
 read_inputs() {
 	local program
@@ -31,6 +46,7 @@ read_inputs() {
 	find "$results" -type f ! -name ended -mtime +30 -delete
 
 	tree=$(read_tree "$work/index")
+	code=$(read_code)
 	commit=$(git rev-parse HEAD)
 	program=$(build_program)
 	program_hash=$(sha256sum <"$program" | cut -c 1-12)
@@ -40,7 +56,12 @@ read_inputs() {
 # A round of the search has a new seed each time.
 keeps_results() { [ "${suite_of[$1]}" != search ]; }
 
-result_path() { echo "$results/$1/$(echo "$tree $program_hash ${command_of[$1]}" | short_hash)"; }
+result_path() {
+	local name inputs=$tree
+	[ -z "${lacks_pages[$1]:-}" ] || inputs=$code
+	for name in ${parts_of[$1]}; do inputs+=" ${command_of[$name]}"; done
+	echo "$results/$1/$(echo "$program_hash $inputs" | short_hash)"
+}
 
 # stored_times NAME prints the times of a pass with today's inputs, or fails. A tool that has been
 # added since then changes no result, because each step installs more tools.

@@ -8,7 +8,8 @@ shopt -s inherit_errexit
 
 logs=bin/ci
 declare -a steps=() rows=()
-declare -A suite_of=() lane_of=() budget_of=() command_of=() seed_of=() running=()
+declare -A suite_of=() lane_of=() budget_of=() command_of=() parts_of=() seed_of=() running=()
+declare -A lacks_pages=()
 failed=0 unfinished=0 fresh='' deadline='' stream='' work='' current_suite='' total_budget=-
 given_seed=${SEED:-}
 
@@ -18,7 +19,8 @@ suite() {
 	[ $# = 1 ] || budget_of[$1]=$(($2 * 60))
 }
 
-# step NAME LANE MINUTES COMMAND... declares a step. A lane runs one step at a time:
+# step NAME LANE MINUTES [COMMAND...] declares a step, with one command or with the parts that
+# follow it. A lane runs one step at a time:
 #
 #   real    for tests of processes. Go runs two of them at once, and compiles only between packages
 #   idle    for work without a real clock. It gets only the processor time that "real" leaves
@@ -26,17 +28,38 @@ suite() {
 #
 # MINUTES is the budget, in real time beside the other lane, on two cores with a filled build cache.
 step() {
-	[ -z "${suite_of[$1]:-}" ] || die "two steps have the name $1"
 	[[ $2 =~ ^(real|idle|alone)$ ]] || die "the step $1 needs the lane real, idle or alone"
 	steps+=("$1")
-	suite_of[$1]=$current_suite
-	lane_of[$1]=$2
-	budget_of[$1]=$(($3 * 60))
-	also "${@:4}"
+	declare_name "$1" "$2" $(($3 * 60)) "${@:4}"
 }
 
-# also COMMAND... adds a command to the last step. It runs even if an earlier one has failed.
-also() { command_of[${steps[-1]}]+=$(printf '%q ' "$@")$'\n'; }
+# part NAME COMMAND... adds a command to the last step. It runs even if an earlier one has failed.
+# By its name, it runs like a step of its own.
+part() {
+	local step=${steps[-1]}
+	[ $# -gt 1 ] || die "the part $1 needs a name and a command"
+	declare_name "$1" "${lane_of[$step]}" "${budget_of[$step]}" "${@:2}"
+	parts_of[$step]+=" $1"
+}
+
+declare_name() { # NAME LANE SECONDS [COMMAND...]
+	[ -z "${suite_of[$1]:-}" ] || die "two steps or parts have the name $1"
+	suite_of[$1]=$current_suite
+	lane_of[$1]=$2
+	budget_of[$1]=$3
+	parts_of[$1]=${4:+$1}
+	[ $# = 3 ] || command_of[$1]=$(printf '%q ' "${@:4}")
+}
+
+# without_pages STEP... lets these steps run in a copy of the tree that lacks the Markdown files. So
+# no page can change their results, and a test that begins to read one fails.
+without_pages() {
+	local step name
+	for step; do
+		[ -n "${suite_of[$step]:-}" ] || die "without_pages names no step: $step"
+		for name in $step ${parts_of[$step]}; do lacks_pages[$name]=1; done
+	done
+}
 
 die() {
 	echo "$*" >&2
@@ -107,19 +130,24 @@ perform() (
 	real) one_package_at_a_time ;;
 	idle) chrt --idle --pid 0 $BASHPID ;;
 	esac
-	local commands command began status failures=0
-	mapfile -t commands < <(printf %s "${command_of[$1]}")
-	for command in "${commands[@]}"; do
+	if [ -n "${lacks_pages[$1]:-}" ]; then
+		echo "--- in a copy of the tree without its pages: see without_pages in .ci/run"
+		once code copy_code
+		cd "$work/code"
+	fi
+	local name began status failures=0
+	for name in ${parts_of[$1]:?the step $1 has no command}; do
 		began=$SECONDS
 		set +e # a "||" would turn -e off in the command, too
 		(
 			set -e
-			eval "$command"
+			eval "${command_of[$name]}"
 		)
 		status=$?
 		set -e
 		[ $status = 0 ] || failures=$((failures + 1))
-		echo "--- exit status $status after $((SECONDS - began)) s: $command"
+		echo "--- exit status $status after $((SECONDS - began)) s:" \
+			".ci/run $name (${command_of[$name]% })"
 	done
 	[ $failures = 0 ]
 )
@@ -320,6 +348,7 @@ interrupted() {
 
 prepare() {
 	work=$(mktemp -d)
+	chmod 755 "$work" # tests run the programs below it as other users, too
 	trap 'rm -rf "$work"' EXIT
 	trap interrupted INT TERM HUP
 	mkdir -p "$logs"
@@ -346,7 +375,7 @@ report() {
 	fi
 }
 
-# run_named WORD... runs steps by their names, or by the name of their suite.
+# run_named WORD... runs steps and parts by their names, or by the name of their suite.
 run_named() {
 	local word name found chosen=()
 	for word; do
@@ -376,8 +405,8 @@ main() {
 	case $1/$# in
 	list/1)
 		for name in "${steps[@]}"; do
-			printf '%-8s %-18s %-5s %3s minutes\n' "${suite_of[$name]}" "$name" "${lane_of[$name]}" \
-				$((${budget_of[$name]} / 60))
+			printf '%-8s %-18s %-5s %3s minutes %s\n' "${suite_of[$name]}" "$name" \
+				"${lane_of[$name]}" $((${budget_of[$name]} / 60)) "${parts_of[$name]#"$name"}"
 		done
 		return
 		;;

@@ -60,8 +60,15 @@ step right idle 1 meets right left
 step user1 real 1 bad_build
 step user2 idle 1 bad_build
 step user3 real 1 goes_on
-step joined real 1 breaks
-also note 'two words'
+step joined real 1
+part breaking breaks
+part noting note 'two words'
+step empty real 1
+step reads real 1
+part page cat guide.md
+part code eval 'note "$(cat source new bin/program | wc -l) $(git log -1 --format=%s)"'
+[ -z "${TWICE:-}" ] || part small true
+without_pages other reads
 step late real 0 sleep 1.1
 step policy idle 1 bash -c 'chrt --pid $$'
 step settings real 1 eval 'echo "fresh=$fresh flags=${GOFLAGS:-}"'
@@ -105,7 +112,12 @@ prints '^output of small$'
 runs 1 'breaks breaks' user1 user2
 runs 0 'refused refused' user3
 runs 1 'breaks two words' joined
-prints '^--- exit status 1 after [0-9]+ s: breaks'
+prints '^--- exit status 1 after [0-9]+ s: .ci/run breaking \(breaks\)$'
+runs 0 'two words' noting
+runs 0 '' list
+prints '^named +joined .* minutes +breaking noting$'
+runs 1 '' empty
+TWICE=1 runs 2 ''
 runs 1 'breaks build large' release
 runs 0 'build small' small small
 prints '^output of small$'
@@ -146,9 +158,7 @@ git clone -q . ../clone
 # Each kind of input repeats a step: program, file, mode, command, new file and tool.
 echo more >>source
 runs 0 "$everything"
-echo more >>guide.md
-runs 0 "$everything"
-chmod +x guide.md
+chmod +x source
 runs 0 "$everything"
 ARGUMENT=-long runs 0 'build small'
 git update-index --assume-unchanged harness
@@ -158,6 +168,20 @@ git update-index --no-assume-unchanged harness
 touch new
 runs 0 "$everything"
 sed -i 's/go 1/go 2/' "$TRACE.tools"
+runs 0 "$everything"
+commit
+
+# A page, also a new one, repeats only the steps that can read it. The others get all other files.
+with_pages='after breaks build small'
+echo more >>guide.md
+runs 0 "$with_pages"
+mkdir folder
+touch 'folder/a page.md'
+runs 0 "$with_pages"
+echo uncommitted >new
+runs 1 '3 x' reads
+prints 'guide.md: No such file'
+runs 1 '' page
 runs 0 "$everything"
 commit
 
@@ -171,7 +195,7 @@ touch -d '32 days ago' "$XDG_CACHE_HOME"/cairn/results/small/*
 runs 0 'build small'
 
 # A pass does not count if the tree has changed meanwhile.
-echo more >>guide.md
+echo more >>source
 runs 1 'build small' writes small
 prints 'the tree has changed'
 git checkout -q harness

@@ -3,7 +3,6 @@
 package rules
 
 import (
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,11 +18,14 @@ import (
 // maxSteps is what one maintainer can keep in mind.
 const maxSteps = 40
 
+var quoted = regexp.MustCompile("`(.+?)`")
+
 type ciCommand []string
 
 type ciStep struct {
 	suite    string
 	commands []ciCommand
+	names    []string // of the commands. An only command has that of its step
 }
 
 // ciSteps returns the steps of .ci/run by their names. Bash expands their variables.
@@ -31,15 +33,17 @@ func ciSteps(t *testing.T) map[string]ciStep {
 	script, err := os.ReadFile(filepath.Join(root, ".ci/run"))
 	require.NoError(t, err)
 	_, declarations, _ := strings.Cut(string(script), "\n. .ci/commands.sh\n")
-	const printer = `suite() { suite=$1; }; step() { name=$1; also "${@:4}"; }
-		also() { echo "$name $suite $*"; }; main() { :; };`
+	const printer = `suite() { suite=$1; }; without_pages() { :; }; main() { :; }
+		step() { name=$1; [ $# = 3 ] || part "$1" "${@:4}"; }; part() { echo "$name $suite $*"; };`
 	out, err := exec.Command("bash", "-ec", printer+declarations).Output()
 	require.NoError(t, err)
 
 	steps := map[string]ciStep{}
 	for line := range strings.Lines(string(out)) {
 		words := strings.Fields(line)
-		steps[words[0]] = ciStep{words[1], append(steps[words[0]].commands, words[2:])}
+		step := steps[words[0]]
+		steps[words[0]] = ciStep{words[1], append(step.commands, words[3:]),
+			append(step.names, words[2])}
 	}
 	require.NotEmpty(t, steps)
 	return steps
@@ -127,12 +131,36 @@ func TestThePageSaysWhichStepsAReleaseHasPassed(t *testing.T) {
 	require.Greater(t, len(rows), 10)
 
 	steps := ciSteps(t)
-	stepName := regexp.MustCompile("`(.+?)`")
 	for _, row := range rows[2:] {
 		cells := strings.Split(row, "|")
 		for column, suites := range map[int][]string{2: {"change", "release"}, 3: {"nightly"}} {
-			for _, name := range stepName.FindAllStringSubmatch(cells[column], -1) {
+			for _, name := range quoted.FindAllStringSubmatch(cells[column], -1) {
 				assert.Contains(t, suites, steps[name[1]].suite, "the step %s", name[1])
+			}
+		}
+	}
+}
+
+// runnableNames returns the names of all steps, and of their parts.
+func runnableNames(t *testing.T) (names []string) {
+	for name, step := range ciSteps(t) {
+		names = append(append(names, name), step.names...)
+	}
+	return names
+}
+
+func TestTheIndexesOfTheTestsNameOnlyStepsThatExist(t *testing.T) {
+	known := runnableNames(t)
+	table := regexp.MustCompile("(?m) step of `.ci/run` \\|\n((?:\\|.*\n)+)")
+	for _, index := range []string{"test/README.md", "compat/README.md"} {
+		page, err := os.ReadFile(filepath.Join(root, index))
+		require.NoError(t, err)
+		rows := table.FindStringSubmatch(string(page))
+		require.NotNil(t, rows, "%s has lost its column of steps", index)
+		for row := range strings.Lines(rows[1]) {
+			cells := strings.Split(row, "|")
+			for _, name := range quoted.FindAllStringSubmatch(cells[len(cells)-2], -1) {
+				assert.Contains(t, known, name[1], index)
 			}
 		}
 	}
@@ -143,7 +171,7 @@ func TestEachPrintedStepExists(t *testing.T) {
 		"--", ":!test/rules").Output()
 	require.NoError(t, err)
 	known := []string{"release", "nightly", "search", "bench", "list", "nightly-results"}
-	known = slices.AppendSeq(known, maps.Keys(ciSteps(t)))
+	known = append(known, runnableNames(t)...)
 	for line := range strings.Lines(string(out)) {
 		assert.Subset(t, known, strings.Fields(line)[1:], "%s", line)
 	}
