@@ -8,12 +8,10 @@ import (
 )
 
 // counterKey returns the key NAME.taken/attempts/ID, whose value is the number of deliveries
-// of a task. The workers of cairn 0.8.0 and earlier must be able to share the queue:
-//   - They take each write to the key of a task for a failure, so the counter has its own key.
-//   - Their roles may permit only NAME/ and NAME.taken/, so the counter is among the claims. They
-//     see the claim of a task that does not exist.
-//   - The key ends with the ID, so the workers of an outer queue skip it.
-//   - They do not delete a counter, so each search for a task deletes the orphans.
+// of a task.
+//   - Each write to the key of a task counts as a failure, so the counter has its own key.
+//   - A role may permit only NAME/ and NAME.taken/, so the counter is among the claims.
+//   - An operator who deletes a task leaves its counter, so each search deletes the orphans.
 func (q Queue) counterKey(id string) string { return q.name() + keylayout.CounterInfix + id }
 
 // deleteCounters deletes the counters of tasks that do not exist, with their failures.

@@ -93,7 +93,7 @@ func (t *Task) prepareAside(ctx context.Context) (_ taskstate.Record, sweep []cl
 }
 
 // sweepFailures deletes the records of each kind of which no task is left. An operator may have
-// dropped the tasks, or cairn 0.10.0 may have ended them.
+// dropped the tasks.
 func (q Queue) sweepFailures(ctx context.Context) error {
 	for _, prefixes := range []struct {
 		records string

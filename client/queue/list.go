@@ -33,7 +33,6 @@ type Entry struct {
 	// Added is the time of the producer's clock. It is zero if the ID is no time.
 	Added time.Time
 	// Worker is the host name of the worker that has the task, and Since is when it has taken it.
-	// Workers of cairn 0.10.0 tell neither.
 	Worker      string
 	Since       time.Time
 	LastFailure Failure

@@ -47,8 +47,7 @@ type Task struct {
 	ID    string
 	Value string
 	// Attempts is how often workers have got this task, including this time. It also counts the
-	// workers that have died, so look at it before the work. Workers of cairn 0.8.0 and earlier do
-	// not count.
+	// workers that have died, so look at it before the work.
 	Attempts int
 	// Failures is how often workers have called Release for this task. Any other write to its key
 	// counts, too. The death of a worker does not.

@@ -93,17 +93,9 @@ func TestUpgradeWithAFullStop(t *testing.T) {
 
 // The others go on, and the refused member can take the step that its log names.
 func TestARollingUpgradeFromAnOlderReleaseIsRefused(t *testing.T) {
-	const first = "0.9.0"
-	const step = "go through each release from " + first + ", or stop all members"
-	var way []string
-	for _, r := range release.All {
-		if r.Version == first || way != nil {
-			way = append(way, released(t, r.Version))
-		}
-	}
-	way = append(way, "") // today's program
-	// 0.1.0 begins a stream with the headers of an etcd, so a member cannot tell it from one.
-	eachRelease(t, release.All[1:len(release.All)-1], func(c cluster) {
+	const step = "go through each release from 0.9.0, or stop all members"
+	way := []string{previousRelease(t), ""} // "" is today's program
+	fromRelease(t, release.All[len(release.All)-2].Version, func(c cluster) {
 		m, others := c.Members[0], c.Members[1:]
 		m.Stop()
 		m.Program = ""
@@ -118,6 +110,7 @@ func TestARollingUpgradeFromAnOlderReleaseIsRefused(t *testing.T) {
 		out, err := exec.Command(process.Binary, "put", "k", "v", "--command-timeout", "2s",
 			"--endpoints", m.URL()).CombinedOutput()
 		require.Error(c.t, err, "%s", out)
+		require.Empty(c.t, report(others[0], "alarm", "list"), "a refusal is no corruption")
 
 		for _, program := range way {
 			for _, m := range c.Members {

@@ -141,8 +141,7 @@ type Report struct {
 
 	// PeerRisks are ways to take the member's data through its peer port.
 	PeerRisks []string `json:"peerRisks,omitempty"`
-	// PeerPort is empty for the previous release, whose port is open wherever it has a risk.
-	PeerPort PeerPort `json:"peerPort,omitempty"`
+	PeerPort  PeerPort `json:"peerPort,omitempty"`
 
 	Members []Member `json:"members"`
 	Peers   []Peer   `json:"peers,omitempty"`

@@ -16,7 +16,7 @@ import (
 // The files of the local history have "endings", and the lines of the audit log "deleted".
 func TestAMemberWithALocalHistoryRollsBack(t *testing.T) {
 	t.Parallel()
-	old, dir := must(Build("0.9.0"))(t), t.TempDir()
+	old, dir := must(Build(Previous))(t), t.TempDir()
 	m := process.NewMember(t, "m", "--history-keep=1h", "--audit-log", dir+"/audit.log",
 		"--log-level=debug")
 	m.Program = old // a cluster that today's program founds has a newer format
@@ -38,7 +38,7 @@ func TestAMemberWithALocalHistoryRollsBack(t *testing.T) {
 		require.Len(t, regexp.MustCompile(` k\d`).FindAllString(history, -1), 2*(i+1), history)
 		m.Stop()
 	}
-	for _, row := range []string{"revoked k0", "ended k1 (unknown", "revoked k2"} {
+	for _, row := range []string{"revoked k0", "revoked k1", "revoked k2"} {
 		require.Contains(t, history, row)
 	}
 }

@@ -100,12 +100,6 @@ func TestFindings(t *testing.T) {
 			v[1].Report.PeerRisks = []string{"whoever reaches it"}
 			v[1].Report.PeerPort = survey.PeerPortBypassesUsers
 		}, "member b (2): whoever reaches it", true},
-		{"open peer port of the previous release beside users", func(v []survey.Visit) {
-			v[1].Report.PeerRisks = []string{"whoever reaches it"}
-			for i := range v {
-				v[i].Report.TokenKey = "key"
-			}
-		}, "member b (2): whoever reaches it", true},
 		{"unstarted", func(v []survey.Visit) {
 			v[0].Report.Members = append(v[0].Report.Members, survey.Member{ID: "4", Learner: true})
 		}, "has never been started", false},

@@ -8,14 +8,12 @@ import (
 // peerPortFinding is severe if a stranger needs no user at the peer port, but one at the client
 // port.
 func peerPortFinding(r *survey.Report, risk string) Finding {
-	// The previous release shows its users only by the key of their tokens.
-	previousHasUsers := r.PeerPort == "" && r.TokenKey != ""
 	return Finding{
 		Code:   "open-peer-port",
-		Severe: r.PeerPort == survey.PeerPortBypassesUsers || previousHasUsers,
+		Severe: r.PeerPort == survey.PeerPortBypassesUsers,
 		What:   risk,
-		Advice: "the port closes by itself when no member runs etcd or an older release. To " +
-			"close it now, give all members the same --cluster-secret-file (`cairn secret new`), " +
+		Advice: "the port closes by itself when no member runs etcd. To close it now, " +
+			"give all members the same --cluster-secret-file (`cairn secret new`), " +
 			"or peer certificates if one is an etcd; docs/guide/tls.md has the steps for a " +
 			"running cluster",
 		Values:   values{"risk": risk},

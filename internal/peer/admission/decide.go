@@ -29,7 +29,7 @@ type facts struct {
 	removed     bool // the sender names a member that was removed
 	listed      bool // the sender names a member in the receiver's list
 	alone       bool // the receiver's list has no other member
-	open        bool // a member cannot sign: it is an etcd, or runs the previous release
+	open        bool // a member cannot sign: it is an etcd
 }
 
 // Action is what the receiver does with a request.
@@ -79,6 +79,6 @@ func decide(f facts) Verdict {
 		return Verdict{Refuse, "the sender's peer URL has shown another key: check the URL in " +
 			"\"cairn member list\""}
 	}
-	return Verdict{Refuse, "the request has no valid signature. An etcd, or the previous " +
-		"release, must first answer at its peer URL"}
+	return Verdict{Refuse, "the request has no valid signature. An etcd must first answer at " +
+		"its peer URL"}
 }

@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// The records of a queue are below NAME.taken/. Roles permit only that, NAME/ and NAME.failed/, and
-// cairn 0.10.0 takes keys below the other two for tasks. Each key ends like an ID: a worker of that
-// release on the queue a would run any other key of the queue a/b.
+// The records of a queue are below NAME.taken/, because roles permit only that, NAME/ and
+// NAME.failed/. Each key ends like an ID, by which all readers tell it from a setting.
 const (
 	// FailureInfix is in NAME.taken/failures/ID, the last failure of a task in the queue.
 	FailureInfix = ClaimInfix + "failures/"

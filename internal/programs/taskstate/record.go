@@ -10,8 +10,8 @@
 //	NAME.taken/paused/00...0    the pause of the queue: a Record
 //	keylayout.MarkKey(NAME)     declares the queue
 //
-// The claims of cairn 0.10.0 are empty, and it writes no Record. testdata has the records that each
-// later release must read.
+// A task that cairn 0.10.0 has stored has no Record. testdata has the records that each later
+// release must read.
 package taskstate
 
 import (

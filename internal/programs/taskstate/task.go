@@ -100,7 +100,7 @@ func LastFailure(task, failure *mvccpb.KeyValue, ended int) Record {
 	case r.Attempt > 0 && task.ModRevision == failure.ModRevision: // nobody has since the record
 		return Record{Attempt: ended, Cause: WorkerLost}
 	}
-	return Record{Attempt: ended, Cause: UnknownCause} // a worker of cairn 0.10.0 keeps no record
+	return Record{Attempt: ended, Cause: UnknownCause} // a write to the task without a record
 }
 
 // ownKey returns nil for a key that is older than its task. That belongs to an earlier task with

@@ -54,7 +54,7 @@ func TestWhatTheKeysSayAboutATask(t *testing.T) {
 		"a new task": {Keys{Task: fresh}, Task{State: Waiting}},
 		"the first attempt": {Keys{fresh, claim, at(30, "1"), nil},
 			Task{Taken, 1, someClaim, Record{}}},
-		"a claim of 0.10.0": {Keys{fresh, at(30, ""), at(30, "1"), nil},
+		"an empty claim": {Keys{fresh, at(30, ""), at(30, "1"), nil},
 			Task{State: Taken, Attempts: 1}},
 		"a failure": {Keys{released, at(20, "paused"), at(19, "2"), failure},
 			Task{Paused, 2, Record{}, someFailure}},

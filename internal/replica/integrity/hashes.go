@@ -87,8 +87,8 @@ func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
 		switch {
 		case a.Newest != poll.Same:
 			theirs = vote{newest: a.Newest}
-		case a.Hash.Hash == own.WithoutRaise() || anyMatches:
-			theirs = mine // 0.10.0 can tell its hash without the raise: see mvcc.Hashes
+		case anyMatches:
+			theirs = mine
 		}
 		votes[theirs] = append(votes[theirs], a.To)
 		v.againstEtcd = v.againstEtcd || (theirs != mine && c.Self().Peer(a.To).Etcd)

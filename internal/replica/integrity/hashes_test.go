@@ -87,17 +87,6 @@ func TestHashFromBeforeAHealAccusesNobody(t *testing.T) {
 		"the own hash is old")
 }
 
-// After a restore with a raised revision, an etcd and a cairn tell different hashes of equal data.
-func TestBothHashesOfARaisedRevisionMatch(t *testing.T) {
-	c := checker(t, Config{})
-	own := machine.KVHash{Hash: 0b110, Raise: 0b011}
-	reply := func(id cluster.ID, hash uint32) poll.Reply {
-		return poll.Reply{Question: poll.Question{To: id}, Hash: machine.KVHash{Hash: hash}}
-	}
-	v := c.judge(own, []poll.Reply{reply(2, 0b110), reply(3, 0b101), reply(4, 0b111)})
-	require.Equal(t, []cluster.ID{4}, v.corrupt)
-}
-
 // A database that lacks the last writes has the right hash at the revision of its start.
 func TestAHashAtTheRevisionOfTheStartProvesNothingUnderWrites(t *testing.T) {
 	for written, want := range map[bool]error{false: ErrNotCompared, true: nil} {

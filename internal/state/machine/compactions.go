@@ -66,11 +66,11 @@ func (p pastCompactions) hash(records engine.View) (KVHash, error) {
 		removed = append(removed, mvcc.UpTo(later.removed, c.to)...)
 	}
 
-	h, err := mvcc.HashBefore(records, c.to, removed)
+	sum, err := mvcc.HashBefore(records, c.to, removed)
 	if err != nil {
 		return KVHash{}, err
 	}
-	hash := KVHash{Hash: h.Etcd, Raise: h.Etcd ^ h.WithoutRaise, Rev: c.to, CompactRev: c.from}
+	hash := KVHash{Hash: sum, Rev: c.to, CompactRev: c.from}
 	c.hash.Store(&hash)
 	return hash, nil
 }

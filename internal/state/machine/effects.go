@@ -119,19 +119,13 @@ type KVHash struct {
 	// Unsteady is set if no key existed at Rev. Members with the same data may have different
 	// hashes then.
 	Unsteady bool
-	// Raise has the bits of Hash that come from a restore that has raised the revision.
-	Raise uint32
 }
-
-// WithoutRaise returns the hash that an older member may tell: see mvcc.Hashes.
-func (h KVHash) WithoutRaise() uint32 { return h.Hash ^ h.Raise }
 
 func hashKV(
 	kv mvcc.View, records engine.View, rev, compacted int64, survivors *engine.Tally,
 ) (KVHash, error) {
-	hashes, err := kv.Hash(records, rev, compacted, survivors)
-	return KVHash{Hash: hashes.Etcd, Raise: hashes.Etcd ^ hashes.WithoutRaise, Rev: rev,
-		CompactRev: compacted, Unsteady: !kv.AnyAt(rev)}, err
+	sum, err := kv.Hash(records, rev, compacted, survivors)
+	return KVHash{Hash: sum, Rev: rev, CompactRev: compacted, Unsteady: !kv.AnyAt(rev)}, err
 }
 
 // HashKV hashes the keyspace at a revision, 0 for the present one. records is a view of the engine

@@ -10,28 +10,26 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Hashes are two hashes of the same records. They differ only if a restore has raised the revision.
-type Hashes struct {
-	// Etcd is etcd's hash (v3-grpc.md section 16.6). etcd takes the empty record of a raise for a
-	// key without a name, so it includes the newest one for ever.
-	Etcd uint32
-	// WithoutRaise leaves out these records. A member of 0.10.0 tells it in place of etcd's hash
-	// while it remembers a peer of 0.9.0, so it can go when no member runs beside 0.10.0.
-	WithoutRaise uint32
+// runningHash computes etcd's hash (v3-grpc.md section 16.6). etcd takes the empty record of a
+// raise for a key without a name, so it includes the newest one for ever.
+type runningHash struct {
+	sum uint32
+	// plain leaves out these records. The sum goes on from it when a raise replaces an earlier one.
+	plain uint32
 }
 
-func emptyHashes() Hashes {
+func emptyHash() runningHash {
 	empty := crc32.Update(0, castagnoli, []byte(engine.Key.Bucket()))
-	return Hashes{empty, empty}
+	return runningHash{empty, empty}
 }
 
-func (h *Hashes) add(key, value []byte) {
-	equal := h.Etcd == h.WithoutRaise
-	h.WithoutRaise = addRecord(h.WithoutRaise, key, value)
+func (h *runningHash) add(key, value []byte) {
+	equal := h.sum == h.plain
+	h.plain = addRecord(h.plain, key, value)
 	if equal {
-		h.Etcd = h.WithoutRaise
+		h.sum = h.plain
 	} else {
-		h.Etcd = addRecord(h.Etcd, key, value)
+		h.sum = addRecord(h.sum, key, value)
 	}
 }
 
@@ -43,26 +41,24 @@ func addRecord(sum uint32, key, value []byte) uint32 {
 // same moment as v. compactRev is v.CompactRev(), or the previous compaction for the hash that
 // members keep of a finished compaction.
 func (v View) HashKV(records engine.View, rev, compactRev int64) (uint32, error) {
-	hashes, err := v.Hash(records, rev, compactRev, nil)
-	return hashes.Etcd, err
+	return v.Hash(records, rev, compactRev, nil)
 }
 
-// Hash is HashKV with both hashes. Unless survivors is nil, it also counts the records that a
-// compaction at rev leaves. That saves the engine a second read of them.
+// Hash is HashKV. Unless survivors is nil, it also counts the records that a compaction at rev
+// leaves. That saves the engine a second read of them.
 func (v View) Hash(
 	records engine.View, rev, compactRev int64, survivors *engine.Tally,
-) (Hashes, error) {
+) (uint32, error) {
 	pass := hashPass{view: v, rev: cmp.Or(rev, v.rev), compactRev: compactRev, survivors: survivors}
 	pass.skipsCompacted = compactRev > 0 && v.AnyAt(pass.rev) // AnyAt may read the whole index
-	hashes, raised, err := pass.run(records)
+	sum, raised, err := pass.run(records)
 	if err != nil || !raised || pass.skipsCompacted {
-		return hashes, err
+		return sum, err
 	}
 	// No key lives, but etcd sees the key without a name.
 	pass.skipsCompacted, pass.survivors = true, nil
-	second, _, err := pass.run(records)
-	hashes.Etcd = second.Etcd
-	return hashes, err
+	sum, _, err = pass.run(records)
+	return sum, err
 }
 
 // hashPass is one read of the records up to rev.
@@ -76,10 +72,10 @@ type hashPass struct {
 }
 
 // run also reports whether it has seen the record of a raise.
-func (p hashPass) run(records engine.View) (hashes Hashes, raised bool, err error) {
-	hashes = emptyHashes()
+func (p hashPass) run(records engine.View) (sum uint32, raised bool, err error) {
+	h := emptyHash()
 	if p.rev < 0 {
-		return hashes, false, nil // there were no records before the first revision
+		return h.sum, false, nil // there were no records before the first revision
 	}
 	var bad error
 	err = records.Scan(engine.Key, nil, revisionKey(p.rev+1), func(k, val []byte) bool {
@@ -95,18 +91,18 @@ func (p hashPass) run(records engine.View) (hashes Hashes, raised bool, err erro
 			p.survivors.Add(k, val, kept || tomb && r.Main == p.rev)
 		}
 		if len(val) == 0 { // it replaces the record of an earlier raise
-			raised, hashes.Etcd = true, hashes.WithoutRaise
+			raised, h.sum = true, h.plain
 		}
 		switch {
 		case onlyIfKept && len(val) == 0:
-			hashes.Etcd = addRecord(hashes.Etcd, k, val)
+			h.sum = addRecord(h.sum, k, val)
 		case onlyIfKept && !kept, tomb && r.Main == p.compactRev:
 		default:
-			hashes.add(k, val)
+			h.add(k, val)
 		}
 		return true
 	})
-	return hashes, raised, cmp.Or(err, bad)
+	return h.sum, raised, cmp.Or(err, bad)
 }
 
 // keeps reports whether r is the record that key had at revision rev, and no tombstone.

@@ -80,7 +80,7 @@ func TestOnlyEtcdsHashHasTheNewestRaise(t *testing.T) {
 		}
 		return sum
 	}
-	check := func(want Hashes) {
+	check := func(want uint32) {
 		t.Helper()
 		view := eng.View()
 		defer view.Release()
@@ -90,14 +90,14 @@ func TestOnlyEtcdsHashHasTheNewestRaise(t *testing.T) {
 	}
 	tx(func(b engine.Batch) { s.Put(b, []byte("a"), []byte("b"), 0) })
 	tx(func(b engine.Batch) { require.NoError(t, s.Raise(b, 10)) })
-	check(Hashes{Etcd: hashOf(2, 12), WithoutRaise: hashOf(2)})
+	check(hashOf(2, 12))
 	tx(func(b engine.Batch) { require.NoError(t, s.Raise(b, 10)) })
 	tx(func(b engine.Batch) { s.Put(b, []byte("c"), []byte("d"), 0) })
-	check(Hashes{Etcd: hashOf(2, 22, 23), WithoutRaise: hashOf(2, 23)})
+	check(hashOf(2, 22, 23))
 
-	// Without a key, 0.6.0 hashes all records that are still there.
+	// Without a key, the record of the raise still counts.
 	tx(func(b engine.Batch) { s.Delete(b, wire.ParseRange([]byte("a"), []byte("z"))) })
-	check(Hashes{Etcd: hashOf(22, 23, 24), WithoutRaise: hashOf(2, 12, 22, 23, 24)})
+	check(hashOf(22, 23, 24))
 }
 
 // A compaction keeps a tombstone at its own revision, and removes the earlier ones.

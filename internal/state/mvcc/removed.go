@@ -141,33 +141,33 @@ func UpTo(list []Removed, rev int64) []Removed {
 // HashBefore returns what View.Hash returned for rev just before the compaction at rev, if a key
 // lived then. That compaction has to be finished. removed has the records of this hash that may
 // have gone since, and HashBefore sorts it.
-func HashBefore(records engine.View, rev int64, removed []Removed) (Hashes, error) {
+func HashBefore(records engine.View, rev int64, removed []Removed) (uint32, error) {
 	slices.SortFunc(removed, func(a, b Removed) int {
 		return compareVersions(a.version, b.version)
 	})
-	hashes := emptyHashes()
+	h := emptyHash()
 	err := scanVersions(records, 0, rev, func(ver version, key, value []byte) error {
 		for len(removed) > 0 && compareVersions(removed[0].version, ver) < 0 {
-			hashes.addRemoved(removed[0])
+			h.addRemoved(removed[0])
 			removed = removed[1:]
 		}
 		switch {
 		case len(removed) > 0 && removed[0].version == ver: // its compaction is under way
 		case len(value) == 0: // it replaces the record of an earlier raise
-			hashes.Etcd = addRecord(hashes.WithoutRaise, key, value)
+			h.sum = addRecord(h.plain, key, value)
 		default:
-			hashes.add(key, value)
+			h.add(key, value)
 		}
 		return nil
 	})
 	for _, r := range removed {
-		hashes.addRemoved(r)
+		h.addRemoved(r)
 	}
-	return hashes, err
+	return h.sum, err
 }
 
-func (h *Hashes) addRemoved(r Removed) {
-	h.Etcd, h.WithoutRaise = r.addTo(h.Etcd), r.addTo(h.WithoutRaise)
+func (h *runningHash) addRemoved(r Removed) {
+	h.sum, h.plain = r.addTo(h.sum), r.addTo(h.plain)
 }
 
 var zeros [4096]byte
