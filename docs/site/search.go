@@ -18,7 +18,7 @@ type found struct {
 
 // forContributors are folders and files that most readers do not look for.
 var forContributors = []string{"docs/decisions", "docs/format", "docs/spec", "ARCHITECTURE.md",
-	"CONTRIBUTING.md", "docs/contributing", "CHANGELOG.md"}
+	"CONTRIBUTING.md", "docs/contributing", "CHANGELOG.md", "docs/releases"}
 
 func (s *site) index() (all []found) {
 	for _, source := range slices.Sorted(maps.Keys(s.pages)) {
