@@ -29,7 +29,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/errno"
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	settings "github.com/cairn-kv/cairn/internal/config"
-	"github.com/cairn-kv/cairn/internal/wire/callstream"
 )
 
 const (
@@ -187,8 +186,7 @@ func (c *Cluster) dial() *client.Client {
 
 func dial(t testing.TB, endpoints ...string) *client.Client {
 	t.Helper()
-	// Without Blind, the option would turn off the call streams that a client in production uses.
-	mark := callstream.Blind{DialOption: grpc.WithChainStreamInterceptor(markOwnStream)}
+	mark := grpc.WithChainStreamInterceptor(markOwnStream)
 	c, err := client.New(client.Config{Endpoints: endpoints, Log: slog.New(slog.DiscardHandler),
 		DialOptions: []grpc.DialOption{mark}})
 	if err != nil {

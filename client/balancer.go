@@ -21,12 +21,8 @@ const balancerName = "cairn_client"
 
 func init() { balancer.Register(balancing{}) }
 
-// serversKey is the attribute of a resolver's state that has the *servers of the client. streamsKey
-// is that with its *callStreams; extra channels do not have it.
-type (
-	serversKey struct{}
-	streamsKey struct{}
-)
+// serversKey is the attribute of a resolver's state that has the *servers of the client.
+type serversKey struct{}
 
 type balancing struct{}
 
@@ -47,7 +43,6 @@ type place struct {
 type conns struct {
 	cc      balancer.ClientConn
 	servers *servers
-	streams *callStreams // nil for an extra channel
 	all     map[place]*conn
 	order   []*conn // as the endpoints are configured
 	// fallback has an early connection for each of several endpoints, while none of order is ready.
@@ -70,7 +65,6 @@ func (b *conns) UpdateClientConnState(s balancer.ClientConnState) error {
 	if b.servers == nil {
 		return balancer.ErrBadResolverState
 	}
-	b.streams, _ = s.ResolverState.Attributes.Value(streamsKey{}).(*callStreams)
 	b.closeFallback()
 	old := b.all
 	b.all, b.order = map[place]*conn{}, nil
@@ -116,9 +110,6 @@ func (c *conn) close() {
 	if c.delay != nil {
 		c.delay.Stop()
 	}
-	if c.ready {
-		c.server.calls.Load().retire() // it would keep the connection open
-	}
 	c.Shutdown()
 }
 
@@ -129,7 +120,6 @@ func (b *conns) changed(c *conn, s balancer.SubConnState) {
 	c.ready = s.ConnectivityState == connectivity.Ready
 	switch s.ConnectivityState {
 	case connectivity.Idle:
-		c.server.calls.Load().retire() // it would keep the old connection open
 		c.Connect()
 	case connectivity.TransientFailure:
 		c.err = s.ConnectionError
@@ -196,9 +186,6 @@ func (b *conns) update() {
 	case len(errs) == len(b.order):
 		state, p.err = connectivity.TransientFailure, errs[len(errs)-1]
 	}
-	if b.streams != nil {
-		b.streams.picker.Store(p)
-	}
 	b.cc.UpdateState(balancer.State{ConnectivityState: state, Picker: p})
 }
 
@@ -236,14 +223,14 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 		}
 		return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 	}
-	chosen := p.choose(p.next.Add(1))
+	chosen := p.choose()
 	return balancer.PickResult{SubConn: chosen.SubConn,
 		Done: p.servers.begin(chosen.server, methods.Of(info.FullMethodName).Shape.Streams())}, nil
 }
 
-// choose returns the connection for the call with this number. There must be one that is ready.
-func (p *picker) choose(number uint32) *conn {
-	first := int(number % uint32(len(p.ready)))
+// choose returns the connection for the next call. There must be one that is ready.
+func (p *picker) choose() *conn {
+	first := int(p.next.Add(1) % uint32(len(p.ready)))
 	for i := range p.ready {
 		if c := p.ready[(first+i)%len(p.ready)]; !c.server.out.Load() {
 			return c

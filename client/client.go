@@ -48,13 +48,10 @@ type Client struct {
 	servers *servers // nil without a connection
 	tokens  *tokenSource
 	writes  *writes
-	streams *callStreams // nil if each call needs one of gRPC
 	ctx     context.Context
 	cancel  context.CancelFunc
 	conn    *grpc.ClientConn
-	// callOptions are the options that every call has.
-	callOptions []grpc.CallOption
-	owned       sync.WaitGroup // autoSync, and the watch over the servers
+	owned   sync.WaitGroup // autoSync, and the watch over the servers
 
 	ownAttempts bool // the program has set MaxUnaryRetries
 
@@ -96,14 +93,10 @@ func New(cfg Config) (*Client, error) {
 		secure:    security == securitySecure || (security == securityAny && cfg.TLS != nil),
 		resolver:  manual.NewBuilderWithScheme("etcd-endpoints"),
 	}
-	c.callOptions = []grpc.CallOption{grpc.WaitForReady(true),
-		grpc.MaxCallSendMsgSize(cfg.MaxCallSendMsgSize),
-		grpc.MaxCallRecvMsgSize(cfg.MaxCallRecvMsgSize)}
 	c.log.Store(cfg.Log)
 	c.servers = newServers(c)
 	c.tokens.fetch = c.authenticate
-	c.streams = newCallStreams(c)
-	c.resolver.InitialState(c.state(eps))
+	c.resolver.InitialState(c.addresses(eps))
 	c.conn, err = c.newConn("etcd-endpoints:///"+eps[0].serverName, c.resolver,
 		grpc.WithContextDialer(c.servers.dial),
 		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig":[{"`+balancerName+`":{}}]}`))
@@ -191,7 +184,9 @@ func (c *Client) newConn(
 		grpc.WithConnectParams(reconnect),
 		grpc.WithUnaryInterceptor(c.unaryRetry),
 		grpc.WithStreamInterceptor(c.streamOpen),
-		grpc.WithDefaultCallOptions(c.callOptions...),
+		grpc.WithDefaultCallOptions(grpc.WaitForReady(true),
+			grpc.MaxCallSendMsgSize(c.cfg.MaxCallSendMsgSize),
+			grpc.MaxCallRecvMsgSize(c.cfg.MaxCallRecvMsgSize)),
 	}
 	if c.cfg.DialKeepAliveTime > 0 {
 		opts = append(opts, grpc.WithKeepaliveParams(keepalive.ClientParameters{
@@ -202,13 +197,6 @@ func (c *Client) newConn(
 	}
 	opts = append(opts, more...)
 	return grpc.NewClient(target, append(opts, c.cfg.DialOptions...)...)
-}
-
-// state returns the resolver state of the client's own channel.
-func (c *Client) state(eps []endpoint) resolver.State {
-	s := c.addresses(eps)
-	s.Attributes = s.Attributes.WithValue(streamsKey{}, c.streams)
-	return s
 }
 
 // addresses returns the resolver state for a list of endpoints.
@@ -287,7 +275,7 @@ func (c *Client) SetEndpoints(eps ...string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endpoints = slices.Clone(eps)
-	c.resolver.UpdateState(c.state(parsed))
+	c.resolver.UpdateState(c.addresses(parsed))
 	c.servers.keep(parsed)
 }
 

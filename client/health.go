@@ -55,9 +55,6 @@ type server struct {
 	err     error     // the last reason why it did not work, nil since it has worked again
 	probing bool
 
-	calls atomic.Pointer[callStream] // the stream for short calls, nil if there is none
-	plain atomic.Int64               // calls that would have used the stream
-
 	out   atomic.Bool // left out
 	since time.Time   // when out has changed
 	retry time.Time   // when to try a server again that is out
@@ -105,9 +102,8 @@ func (s *servers) get(addr string) *server {
 func (s *servers) keep(eps []endpoint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for addr, sv := range s.all {
+	for addr := range s.all {
 		if !slices.ContainsFunc(eps, func(ep endpoint) bool { return ep.dial == addr }) {
-			sv.calls.Load().retire()
 			delete(s.all, addr)
 		}
 	}

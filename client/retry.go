@@ -156,15 +156,8 @@ func (c *Client) unaryRetry(
 		if c.backoff(ctx, step, quorum) != nil {
 			break // the last error says more than the end of the context
 		}
-		sent, round := false, uint64(0)
-		if cc == c.conn && c.onlyDefaults(opts) {
-			sent, round, err = c.streams.call(ctx, now, req, reply)
-		}
-		if !sent {
-			var callCtx context.Context
-			callCtx, round = c.outgoing(ctx)
-			err = invoke(callCtx, now, req, reply, cc, opts...)
-		}
+		callCtx, round := c.outgoing(ctx)
+		err = invoke(callCtx, now, req, reply, cc, opts...)
 		if err == nil {
 			return nil
 		}

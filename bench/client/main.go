@@ -87,7 +87,7 @@ func run() error {
 
 	fmt.Printf("%d processors, medians of %d rounds. Ratios: this client to the official one.\n",
 		runtime.NumCPU(), *rounds)
-	fmt.Printf("For the call stream, the other client is this one with plain calls.\n\n%-28s", "work")
+	fmt.Printf("\n%-28s", "work")
 	for _, title := range []string{"CPU us", "allocs", "per s", "server us"} {
 		fmt.Printf(" %10s %10s %6s  ", title, "other", "ratio")
 	}
@@ -101,9 +101,9 @@ func run() error {
 				return err
 			}
 		}
-		results, rival := map[string][]sample{}, cmp.Or(w.rival, official)
+		results := map[string][]sample{}
 		for r := range *rounds {
-			names := []string{rival, own}
+			names := []string{official, own}
 			if r%2 == 1 {
 				slices.Reverse(names)
 			}
@@ -122,7 +122,7 @@ func run() error {
 			func(s sample) float64 { return s.Rate },
 			func(s sample) float64 { return s.serverCPU },
 		} {
-			a, b := median(results[own], of), median(results[rival], of)
+			a, b := median(results[own], of), median(results[official], of)
 			fmt.Printf(" %10.2f %10.2f %6.2f  ", a, b, a/b)
 		}
 		fmt.Println()

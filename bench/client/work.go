@@ -13,7 +13,6 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"google.golang.org/grpc"
 
 	cairn "github.com/cairn-kv/cairn/client"
 )
@@ -22,7 +21,6 @@ import (
 const (
 	official = "official"
 	own      = "own"
-	unary    = "unary" // own, without its call stream
 )
 
 // program is the same program, written for one of the clients.
@@ -39,8 +37,7 @@ type work struct {
 	name    string
 	callers int // at the same time
 	call    func(ctx context.Context, p program, key string) error
-	rival   string // the client to compare with, if it is not the official one
-	events  int    // to watch, in the place of calls
+	events  int // to watch, in the place of calls
 	prepare func(ctx context.Context, addr string) error
 }
 
@@ -55,7 +52,6 @@ var value = string(make([]byte, 100))
 var works = []work{
 	{name: "put, 1 caller", callers: 1, call: put},
 	{name: "put, 1000 callers", callers: 1000, call: put},
-	{name: "call stream: put, 50 callers", callers: 50, call: put, rival: unary},
 	{name: "get, 1 caller", callers: 1, call: get},
 	{name: "get, 1000 callers", callers: 1000, call: get},
 	{name: "txn, 1000 callers", callers: 1000, call: txn},
@@ -180,11 +176,7 @@ func dial(name, addr string) (program, func(), error) {
 		}
 		return officialProgram{c}, func() { _ = c.Close() }, nil
 	}
-	cfg := cairn.Config{Endpoints: []string{addr}}
-	if name == unary { // with any option of gRPC, the client makes plain calls
-		cfg.DialOptions = []grpc.DialOption{grpc.EmptyDialOption{}}
-	}
-	c, err := cairn.New(cfg)
+	c, err := cairn.New(cairn.Config{Endpoints: []string{addr}})
 	if err != nil {
 		return nil, nil, err
 	}

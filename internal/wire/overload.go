@@ -16,14 +16,13 @@ const (
 	OverloadLeaseRequests    Overload = "lease_requests"
 	OverloadLogins           Overload = "logins"
 	OverloadLockMemory       Overload = "lock_memory"
-	OverloadCallStreams      Overload = "call_streams"
 	OverloadAnonymousStreams Overload = "anonymous_streams"
 )
 
 // Overloads lists all gates, so that each has its counter before its first refusal.
 var Overloads = []Overload{OverloadApplyGap, OverloadWriteQueue, OverloadProposals,
 	OverloadReadQueue, OverloadReadIndex, OverloadLeaseRequests, OverloadLogins,
-	OverloadLockMemory, OverloadCallStreams, OverloadAnonymousStreams}
+	OverloadLockMemory, OverloadAnonymousStreams}
 
 // Error returns the message as the client sees it.
 func (Overload) Error() string { return ErrTooManyRequests.Error() }

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/wire/callstream"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
@@ -78,7 +77,7 @@ func (c *Cluster) NewCairn(cfg client.Config) (*client.Client, error) {
 // DialCairn is NewCairn for a client that the caller closes. The test keeps no reference to it.
 func (c *Cluster) DialCairn(cfg client.Config) (*client.Client, error) {
 	cfg.TLS, cfg.Log = c.ClientTLS(), c.logger("client")
-	cfg.DialOptions = append(cfg.DialOptions, callstream.Blind{DialOption: c.Dialer()})
+	cfg.DialOptions = append(cfg.DialOptions, c.Dialer())
 	if c.locked && cfg.Username == "" {
 		cfg.Username, cfg.Password = User, Password
 	}

@@ -109,7 +109,7 @@ func TestCairnsClientAvoidsANearlyFullDisk(t *testing.T) {
 		sick.FillDisk(littleSpace)
 		s.logged(sick, "the disk is nearly full")
 		k := s.Cairn(s.URLs()...)
-		for i := range 300 { // enough for its stream of calls
+		for i := range 300 {
 			r, err := k.Put(s.ctx, "k", "")
 			require.NoError(t, err)
 			require.EqualValues(t, i+2, r.Header.Revision)

@@ -47,13 +47,6 @@ func TestAClientThatLeavesIsNoFailureOfTheServer(t *testing.T) {
 				defer cancel()
 
 				own, etcd, plain := s.Cairn(m.URL()), s.at(m), s.Conn(m.URL())
-				s.together(50, func(int) { // so many calls go on the stream of calls
-					for range 50 {
-						s.ok(own.Put(ctx, "key", ""))
-					}
-				})
-				require.Positive(t, s.metric(m, `grpc_server_started_total{grpc_method="Stream",`+
-					`grpc_service="cairn.Calls",grpc_type="bidi_stream"}`))
 				own.Watch(ctx, "key")
 				etcd.Watch(ctx, "pods/", clientv3.WithPrefix(), clientv3.WithRev(1))
 				s.ok(etcd.KeepAlive(ctx, lease))

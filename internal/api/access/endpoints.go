@@ -58,10 +58,6 @@ const (
 	RepeatDeleteMethod = "/cairn.Repeat/DeleteRange"
 	RepeatTxnMethod    = "/cairn.Repeat/Txn"
 
-	// CallStreamMethod carries calls of KV. Each of them is checked, counted and logged as one of
-	// KV, too.
-	CallStreamMethod = "/cairn.Calls/Stream"
-
 	SetLimitMethod    = "/cairn.Limits/Set"
 	RemoveLimitMethod = "/cairn.Limits/Remove"
 	ListLimitsMethod  = "/cairn.Limits/List"

@@ -73,15 +73,3 @@ func TestReadOnly(t *testing.T) {
 	_, err = pb.NewAuthClient(conn).UserAdd(ctx, &pb.AuthUserAddRequest{})
 	require.Equal(t, codes.PermissionDenied, status.Code(err))
 }
-
-// The Go client sends nothing before the server has accepted its stream.
-func TestCallStreamIsRefusedAtOnce(t *testing.T) {
-	p, conn := start(t, Config{})
-	require.NoError(t, p.SetEndpoints(listen(t, grpc.NewServer())))
-	ctx := testtime.Context(t)
-	defer p.Shutdown(ctx)
-	st, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
-		"/cairn.Calls/Stream")
-	require.NoError(t, err)
-	require.Equal(t, codes.Unimplemented, status.Code(st.RecvMsg(&pb.PutResponse{})))
-}

@@ -173,8 +173,6 @@ var (
 	errReadOnly  = status.Error(codes.PermissionDenied,
 		"this proxy is read-only: send changes to a member")
 	errStopping = status.Error(codes.Unavailable, "the proxy is stopping")
-	// The proxy has to see each call. After this error the Go client makes calls of gRPC.
-	errNoCallStream = status.Error(codes.Unimplemented, "the proxy does not forward call streams")
 )
 
 // serve handles every call.
@@ -207,9 +205,6 @@ func (p *Proxy) call(ctx context.Context, name string, st grpc.ServerStream) err
 	}
 	if p.cfg.Refuse != nil {
 		return p.cfg.Refuse
-	}
-	if name == access.CallStreamMethod {
-		return errNoCallStream
 	}
 	if p.cfg.ReadOnly && !methods.Of(name).Effect.OnlyReads() {
 		return errReadOnly

@@ -22,7 +22,7 @@ const (
 // enterAnonymous counts a stream of a caller without a user, like streamCounts.enter.
 func (g *interceptor) enterAnonymous(ctx context.Context) (leave func(), ok bool) {
 	from, _ := access.Source(ctx)
-	return g.anonymous.enter(address.Host(from), maxAnonymousEach, maxAnonymousStreams)
+	return g.anonymous.enter(address.Host(from))
 }
 
 // streamCounts counts open streams by client.
@@ -33,10 +33,10 @@ type streamCounts struct {
 }
 
 // enter counts a stream. ok is false if there are too many; then leave must not be called.
-func (a *streamCounts) enter(client string, maxEach, maxAll int) (leave func(), ok bool) {
+func (a *streamCounts) enter(client string) (leave func(), ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.all >= maxAll || a.clients[client] >= maxEach {
+	if a.all >= maxAnonymousStreams || a.clients[client] >= maxAnonymousEach {
 		return nil, false
 	}
 	if a.clients == nil {

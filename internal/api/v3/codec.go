@@ -10,7 +10,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
-	"github.com/cairn-kv/cairn/internal/wire/callstream"
 )
 
 // raw is a request that is not decoded.
@@ -100,9 +99,6 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	case *wire.Frame:
 		c.metrics.bytesOut.Add(float64(m.Size))
 		return buffers(m), nil
-	case answers:
-		c.metrics.bytesOut.Add(float64(len(m.b)))
-		return callstream.Message(m.b), nil
 	case proto.Message:
 		b, err := proto.Marshal(m)
 		if err != nil {

@@ -167,7 +167,7 @@ func TestPartsAreEqualToTheWholeRange(t *testing.T) {
 				return &mvcc.Result{KVs: append([]wire.KV{}, kvs[:n]...), Strip: strip, More: n > 1,
 					Count: int64(n)}
 			}
-			long := func() *wire.Frame { // with a prefix, as on a stream of calls
+			long := func() *wire.Frame { // with a prefix, as in RangeStream
 				return wrapRange(longRangeFrame(h, result(), budget.tryReserve(t.Context(), 1<<20),
 					m.KV().Moment(), m.KV))
 			}

@@ -19,12 +19,7 @@ const (
 )
 
 // smallResponse returns the size up to which a response needs no reservation.
-func (s *service) smallResponse() int64 {
-	if s.streamed {
-		return s.cfg.Memory.SmallStreamResponse()
-	}
-	return s.cfg.Memory.SmallResponse()
-}
+func (s *service) smallResponse() int64 { return s.cfg.Memory.SmallResponse() }
 
 // footprint estimates the memory of the records in a response.
 type footprint struct {

@@ -133,9 +133,6 @@ func New(b Backend, cfg Config) *Server {
 	registerLocks(s, c, b)
 	s.RegisterService(withStream(&pb.Watch_ServiceDesc, "Watch", manyRequests, watches.watch), nil)
 	s.RegisterService(repeatDesc(kv), nil)
-	if cfg.Tracer == nil { // a trace needs a call of gRPC
-		s.RegisterService(callStreamDesc(newCallStreams(s.interceptor, *c)), nil)
-	}
 	s.RegisterService(limitsDesc(&limitsServer{c, b}), nil)
 	pb.RegisterMaintenanceServer(s, &maintenanceServer{service: c, Maintenance: b})
 	pb.RegisterClusterServer(s, &clusterServer{service: c, Membership: b})
@@ -195,7 +192,6 @@ type service struct {
 	pinnedViews *pinnedViews
 	responses   *responseBudget
 	processors  *fair.Processors
-	streamed    bool // the calls come over a stream of calls
 	// unlimited is set for the steps of calls that have been charged as a whole: the steps are
 	// not charged again.
 	unlimited bool

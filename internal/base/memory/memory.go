@@ -27,12 +27,6 @@ func (l Limit) LargestResponse() int64 { return 3 * l.part(8, unbounded) }
 // SmallResponse is the size up to which a response takes no part of Pools.Responses.
 func (l Limit) SmallResponse() int64 { return l.part(1024, 1<<20) }
 
-// StreamCalls is the number of calls that one stream of calls runs at once.
-func (l Limit) StreamCalls() int64 { return l.Count(4<<20, 1024) }
-
-// SmallStreamResponse is SmallResponse for these calls.
-func (l Limit) SmallStreamResponse() int64 { return l.part(16<<10, 1<<20) }
-
 // Listings is the number of lists, such as those of leases or users, that are built at once.
 func (l Limit) Listings() int64 { return l.Count(64<<20, 64) }
 

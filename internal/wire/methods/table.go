@@ -17,10 +17,6 @@ var services = map[string][]Method{
 		{"DeleteRange", Keys, Writes, LogWrite, Unary, Change, OneStep, Voter},
 		{"Txn", Keys, Operations, LogWrite, Unary, Change, OneStep, Voter},
 	},
-	"cairn.Calls": {
-		// Each call on this stream has one step.
-		{"Stream", AnyUser, Unlimited, Unlogged, Duplex, Change, OneStep, Voter},
-	},
 	"etcdserverpb.Watch": {
 		{"Watch", Keys, Unlimited, LogRead, Duplex, ReadOnce, Moves, Voter},
 	},

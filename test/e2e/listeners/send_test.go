@@ -23,14 +23,13 @@ import (
 )
 
 const (
-	callsMethod = "/cairn.Calls/Stream"
 	watchMethod = "/etcdserverpb.Watch/Watch"
 	watchPath   = "/v3/watch"
 )
 
 // endless has the number of responses to read, for each stream that the server does not end.
 var endless = map[string]int{
-	callsMethod: 2, watchMethod: 2, watchPath: 2,
+	watchMethod: 2, watchPath: 2,
 	"/etcdserverpb.Lease/LeaseKeepAlive": 1, "/v3/lease/keepalive": 1,
 	"/v3electionpb.Election/Observe": 1, "/v3/election/observe": 1,
 	"/cairn.inspect.v1.Inspect/Events": 1, "/cairn/v1/inspect/events": 1,
@@ -96,7 +95,7 @@ func call(t *testing.T, conn *grpc.ClientConn, m method, token string) (r respon
 	stream, err := conn.NewStream(ctx, both, name, grpc.ForceCodec(rawCodec{}))
 	require.NoError(t, err, name)
 	_ = stream.SendMsg(&m.request.wire) // RecvMsg returns the error
-	if name != watchMethod && name != callsMethod {
+	if name != watchMethod {
 		_ = stream.CloseSend()
 	}
 	for n := 1; ; n++ {

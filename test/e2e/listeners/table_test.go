@@ -18,7 +18,6 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/admin"
-	"github.com/cairn-kv/cairn/internal/wire/callstream"
 )
 
 // rule says what a caller without a permission may get from a route. No rule lets a marker out, and
@@ -75,8 +74,6 @@ func (c *cluster) methods() []method {
 	remove := message(&pb.DeleteRangeRequest{Key: zero, RangeEnd: zero, PrevKv: true})
 	txn := message(&pb.TxnRequest{Success: []*pb.RequestOp{
 		{Request: &pb.RequestOp_RequestRange{RequestRange: all}}}})
-	calls := append(callstream.AppendCall(nil, 1, callstream.Range, proto.Size(all)),
-		message(all).wire...)
 	watch := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: zero, RangeEnd: zero, StartRevision: 2}}}
 	name := field("name", text(mirror+"/secret"))
@@ -104,8 +101,7 @@ func (c *cluster) methods() []method {
 		{"/cairn.Repeat/Put", "", guardsV3, put, false},
 		{"/cairn.Repeat/DeleteRange", "", refuses, remove, false},
 		{"/cairn.Repeat/Txn", "", refuses, txn, true},
-		// These two refuse inside of a response.
-		{callsMethod, "", noData, request{wire: calls}, true},
+		// A watch refuses inside of a response.
 		{watchMethod, watchPath, noData, message(watch), true},
 
 		// As in etcd, each user may grant a lease, and ask for the time of any lease.

@@ -18,7 +18,6 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/wire/callstream"
 	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
@@ -123,13 +122,6 @@ func (t *loadTable) reads() {
 		outcome{must: "in pages"})
 	t.rpc(txn.method, "").add("reads keys again",
 		&pb.TxnRequest{Success: rangeOps(prefixRange("small", 5000), 128)}, outcome{})
-	t.rpc(access.CallStreamMethod, "").encoded("gets", func() (b []byte) {
-		q := fieldOf(1, []byte("medium"))
-		for id := range uint64(64) {
-			b = append(callstream.AppendCall(b, 1+id, callstream.Range, len(q)), q...)
-		}
-		return b
-	}, nil, outcome{read: 64 * 500_000})
 }
 
 func (t *loadTable) writes() {

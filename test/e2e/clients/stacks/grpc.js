@@ -5,7 +5,7 @@ const grpc = require('@grpc/grpc-js');
 const loader = require('@grpc/proto-loader');
 
 const [address, ...includeDirs] = process.argv.slice(2);
-const files = ['calls', 'limits', 'repair', 'repeat'].map((name) => `${name}.proto`);
+const files = ['limits', 'repair', 'repeat'].map((name) => `${name}.proto`);
 const { cairn, etcdserverpb: etcd } = grpc.loadPackageDefinition(
   loader.loadSync(files, { includeDirs, keepCase: true, longs: Number, defaults: true }));
 const connect = (Service) =>
@@ -19,7 +19,7 @@ const reader = (stream) => {
 const kv = connect(etcd.KV);
 const key = Buffer.from('js');
 const value = Buffer.alloc(1e6, '0123456789');
-const { Put, Range } = etcd.KV.service;
+const { Put } = etcd.KV.service;
 
 async function bursts() {
   const watch = connect(etcd.Watch).Watch();
@@ -33,19 +33,6 @@ async function bursts() {
     assert((await next()).events[0].kv.value.equals(value));
   }
   await assert.rejects(call(kv, 'Put', { key, value: Buffer.alloc(3e6) }), /larger than max/);
-}
-
-async function callsOnAStream() {
-  const stream = connect(cairn.Calls).Stream();
-  const next = reader(stream);
-  assert.deepEqual(await next(), { answers: [] });
-  stream.write({ calls: [{ id: 7, method: 'RANGE', request: Range.requestSerialize({ key }) }] });
-  const [found] = (await next()).answers;
-  assert.equal(found.id, 7);
-  assert(Range.responseDeserialize(found.response).kvs[0].value.equals(value));
-  stream.write({ calls: [{ id: 8, method: 'PUT' }] });
-  const [{ code, message }] = (await next()).answers;
-  assert.deepEqual([code, message], [3, 'etcdserver: key is not provided']);
 }
 
 async function repeatedWrite() {
@@ -71,4 +58,4 @@ async function limitsAndRepair() {
   await assert.rejects(call(connect(cairn.Repair), 'Heal', {}), /no other member/);
 }
 
-bursts().then(callsOnAStream).then(repeatedWrite).then(limitsAndRepair).then(() => process.exit(0));
+bursts().then(repeatedWrite).then(limitsAndRepair).then(() => process.exit(0));
