@@ -43,6 +43,7 @@ func newScene(t *testing.T, program string, flags ...string) *scene {
 	}
 	s.group.Start()
 	s.addUsers()
+	s.addNeighbours()
 	for _, l := range chosenLibraries() {
 		endpoints := strings.Join(secure, ",")
 		if l.oneMember {

@@ -17,10 +17,10 @@ import (
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
-// holdLease grants a lease of 5 s, and renews it until ctx ends. It returns an error if the client
+// holdLease grants a lease, and renews it until ctx ends. It returns an error if the client
 // gives the lease up before.
-func holdLease(ctx context.Context, k *clientv3.Client) error {
-	lease, err := k.Grant(ctx, 5)
+func holdLease(ctx context.Context, k *clientv3.Client, ttl int64) error {
+	lease, err := k.Grant(ctx, ttl)
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func TestShortLeasesSurviveSlowDisksOnAllMembers(t *testing.T) {
 					for _, after := range []int{0, 12 + 9*i} {
 						running.Go(func() {
 							time.Sleep(time.Duration(after) * time.Second)
-							if !assert.NoError(t, holdLease(ctx, k), "from %d s on", after) {
+							if !assert.NoError(t, holdLease(ctx, k, 5), "from %d s on", after) {
 								lost.Add(1)
 							}
 						})

@@ -20,41 +20,20 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-func TestWhichRenewalsArePeriodic(t *testing.T) {
+func TestHowLongARenewalMayWait(t *testing.T) {
 	const ms, s = time.Millisecond, time.Second
-	for name, c := range map[string]struct {
-		ttl  time.Duration
-		age  time.Duration
-		want bool
-	}{
-		"etcd's client":               {10 * s, 3500 * ms, true},
-		"a long lease":                {60 * s, 20 * s, true},
-		"the shortest lease":          {2 * s, s, false},
-		"one renewal after the other": {10 * s, s, false},
-		"near the half":               {10 * s, 4980 * ms, false},
-		"at the last moment":          {10 * s, 9990 * ms, false},
-		"a lease that is gone":        {0, 3 * s, false},
+	for name, c := range map[string]struct{ ttl, age, want time.Duration }{
+		"etcd's client":               {10 * s, 3500 * ms, 250 * ms},
+		"a long lease":                {60 * s, 20 * s, 250 * ms},
+		"a short lease":               {4 * s, 1500 * ms, 100 * ms},
+		"the shortest lease":          {2 * s, s, 0},
+		"one renewal after the other": {10 * s, s, 0},
+		"near the half":               {10 * s, 4750 * ms, 0},
+		"at the last moment":          {10 * s, 9990 * ms, 0},
+		"a lease that is gone":        {0, 3 * s, 0},
 	} {
-		assert.Equal(t, c.want, isPeriodic(c.ttl, c.age), name)
+		assert.Equal(t, c.want, renewalWindow(c.ttl, c.age), name)
 	}
-}
-
-func TestDensityFollowsTheRateDownAsWellAsUp(t *testing.T) {
-	var density renewalDensity
-	now := time.Now()
-	denseAfter := func(seconds, rate int) (dense bool) {
-		for range seconds * rate {
-			now = now.Add(time.Second / time.Duration(rate))
-			dense = density.add(now)
-		}
-		return dense
-	}
-	require.False(t, denseAfter(5, denseRenewals*9/10))
-	require.True(t, denseAfter(2, denseRenewals*11/10))
-	require.False(t, denseAfter(3, denseRenewals*9/10))
-	require.True(t, denseAfter(1, 2*denseRenewals))
-	now = now.Add(2 * time.Second)
-	require.False(t, density.add(now), "after a quiet time")
 }
 
 func TestAStreamRemembersFewLeases(t *testing.T) {
@@ -191,22 +170,21 @@ func (r *pacedMember) run(n, periods int, beside func()) time.Duration {
 	return time.Duration(longest.Load())
 }
 
-// crowd is a number of instances at one member whose renewals are dense.
-const crowd = 700
+// crowd is a number of instances at one member of which many renew within one window.
+const crowd = 100
 
 func TestDenseRenewalsShareRounds(t *testing.T) {
 	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
 		longest := r.run(crowd, 2, func() {})
-		// The first renewal of each has its own round, and so have those that show the density.
-		shared := r.rounds.Load() - crowd - int64(denseRenewals)
-		assert.LessOrEqual(t, shared, int64(renewalPeriod/renewalWindow+2))
-		assert.LessOrEqual(t, longest, renewalWindow)
+		shared := r.rounds.Load() - crowd // the first renewal of each has its own round
+		assert.LessOrEqual(t, shared, int64(renewalPeriod/maxRenewalWindow+2))
+		assert.LessOrEqual(t, longest, maxRenewalWindow)
 	})
 }
 
 func TestSparseRenewalsDoNotWait(t *testing.T) {
 	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
-		assert.Equal(t, time.Millisecond, r.run(crowd/2, 4, func() {}))
+		assert.Equal(t, time.Millisecond, r.run(10, 4, func() {}))
 	})
 }
 
@@ -216,13 +194,27 @@ func (r *pacedMember) openWindow() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.lastBegin, p.lastTook = time.Now(), r.roundTime
-	p.density = renewalDensity{since: time.Now(), present: denseRenewals}
 }
 
-func (r *pacedMember) join(id int64) *renewalRound {
+func (r *pacedMember) join(id int64) *renewalRound { return r.joinFor(id, maxRenewalWindow) }
+
+func (r *pacedMember) joinFor(id int64, window time.Duration) *renewalRound {
 	round := newRenewalRound(wire.Header{}, []int64{id})
-	r.server.pacer.join(r, waitingRenewal{round: round})
+	r.server.pacer.join(r, waitingRenewal{round: round}, window)
 	return round
+}
+
+func TestTheShortestWindowOfARoundCounts(t *testing.T) {
+	const short = 50 * time.Millisecond
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
+		r.openWindow()
+		first := r.join(1)
+		r.joinFor(2, short)
+		r.joinFor(3, 2*short)
+		<-first.done
+		assert.Equal(t, short, first.ended.Sub(first.began))
+		assert.EqualValues(t, 1, r.rounds.Load())
+	})
 }
 
 func TestAFullRoundTakesNoMoreLeases(t *testing.T) {
@@ -237,7 +229,7 @@ func TestAFullRoundTakesNoMoreLeases(t *testing.T) {
 }
 
 func TestSlowRoundsLeaveNoTimeToWait(t *testing.T) {
-	const slow = 200 * time.Millisecond
+	const slow = 300 * time.Millisecond
 	withRegistry(t, slow, func(t *testing.T, r *pacedMember) {
 		r.run(crowd, 2, func() {})
 		assert.Equal(t, slow, r.run(crowd, 3, func() {}))
@@ -307,7 +299,7 @@ func TestAnOpenLeaseDoesNotWaitForTheDisksWithAClosedOne(t *testing.T) {
 		r.openWindow()
 		closed.requests <- 3
 		synctest.Wait()
-		assert.LessOrEqual(t, open.renew(t, 2), renewalWindow)
+		assert.LessOrEqual(t, open.renew(t, 2), maxRenewalWindow)
 		<-closed.responses
 	})
 }
@@ -342,7 +334,7 @@ func TestAStreamWithOneLeaseEndsItsRenewalsAsAnyOther(t *testing.T) {
 		}
 		i := onTime()
 		r.ending.Store(true)
-		assert.Equal(t, 2*time.Second, i.renew(t, 2), "it asks again for a lease that ends")
+		assert.Equal(t, 2*time.Second+revokePause, i.renew(t, 2), "it asks again if it ends")
 
 		i = onTime()
 		i.requests <- 2
