@@ -44,7 +44,7 @@ func runLocked(
 	result := c.Run()
 	lost := result.Expired || h.Lost()
 	if end != nil {
-		result = r.signals.Settle(result, started)
+		result = r.signals.SettleSoon(result, started)
 	}
 	switch code := exitCode(result, lost, asEtcd(a)); {
 	case lost:

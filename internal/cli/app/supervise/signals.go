@@ -16,6 +16,8 @@ const (
 	// doubtWindow is how far apart the signals are that a process manager sends to cairn and to the
 	// program "at once".
 	doubtWindow = 100 * time.Millisecond
+	// minDoubt is enough for a manager that sends these signals in one loop.
+	minDoubt = 10 * time.Millisecond
 	// maxWaitingSignals bounds the signals that wait for a keeper. The kernel, too, joins signals.
 	maxWaitingSignals = 32
 )
@@ -225,11 +227,21 @@ func (s *Signals) stopSignal() syscall.Signal {
 // For a Shielded program, the supervisor can often tell instead: a stop that has gone to the caller
 // alone puts nothing in doubt.
 func (s *Signals) Settle(r Result, started time.Time) Result {
+	return s.settle(r, started, doubtWindow)
+}
+
+// SettleSoon is Settle for a caller that exits next, so that its wait adds to the time of the whole
+// command. It waits for a hundredth of the run, because a stop seldom meets a short one.
+func (s *Signals) SettleSoon(r Result, started time.Time) Result {
+	return s.settle(r, started, min(max(time.Since(started)/100, minDoubt), doubtWindow))
+}
+
+func (s *Signals) settle(r Result, started time.Time, longest time.Duration) Result {
 	if r.NotStarted || (r.Signaled && !r.Outside) {
 		return r
 	}
 	ended := time.Now()
-	time.Sleep(min(doubtWindow, ended.Sub(started)-r.startup))
+	time.Sleep(min(longest, ended.Sub(started)-r.startup))
 	s.mu.Lock()
 	stopped, stopAt := s.stop != 0, s.stopAt
 	s.mu.Unlock()

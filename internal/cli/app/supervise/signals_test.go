@@ -49,6 +49,25 @@ func TestAStopAroundTheEndPutsItInDoubt(t *testing.T) {
 	}
 }
 
+func TestTheWaitAfterAJobIsASmallPartOfItsTime(t *testing.T) {
+	const ms = time.Millisecond
+	for runs, waits := range map[time.Duration]time.Duration{
+		2 * ms: 2 * ms, 200 * ms: 10 * ms, 3 * time.Second: 30 * ms, time.Hour: 100 * ms,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			source := make(chan os.Signal, 1)
+			s := newSignals(source)
+			defer s.Release()
+			s.catch(t.Context())
+			time.AfterFunc(runs+waits-ms, func() { source <- syscall.SIGTERM })
+			started := time.Now()
+			time.Sleep(runs)
+			require.False(t, s.SettleSoon(Result{}, started).Done(), "with a stop meanwhile")
+			require.Equal(t, runs+waits, time.Since(started))
+		})
+	}
+}
+
 func (t testimony) askForStop() testimony { return t }
 
 func TestTheSupervisorTellsWhetherAStopHasReachedTheProgram(t *testing.T) {
