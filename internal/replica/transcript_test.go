@@ -144,6 +144,9 @@ func (s *stage) say(who, what string) {
 func identity(name string) cluster.Member {
 	m := cluster.Member{PeerURLs: []string{"http://" + name + ":2380"}, Name: name}
 	m.ID = cluster.MemberID(m.PeerURLs, "test", 0)
+	if name == "a" {
+		m.ID >>= 8 // the lowest ID wins the first election
+	}
 	return m
 }
 

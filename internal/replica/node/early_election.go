@@ -1,7 +1,6 @@
 package node
 
 import (
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -11,7 +10,7 @@ import (
 )
 
 // earlyElection is an election that does not wait for the election timeout, because the leader's
-// process has ended, or the leader is silent or has stepped down.
+// process has ended, or the leader is silent or has stepped down, or the cluster is new.
 type earlyElection struct {
 	next  time.Duration
 	until time.Duration
@@ -35,6 +34,19 @@ func (n *Node) Down(id cluster.ID) {
 	_ = n.raw.ForgetLeader()
 	n.planElection(id, 0)
 	n.campaignEarly()
+}
+
+// bootstrapTerm is the term of the entries with which a new cluster begins. No member leads in it.
+const bootstrapTerm = 1
+
+// planFirstElection plans an early election if this member has never seen a leader. It needs
+// pre-votes, because the others may have begun without this member, and have a leader already.
+func (n *Node) planFirstElection() {
+	if n.cfg.PreVote && n.Term() <= bootstrapTerm && n.votes() && !n.sole() && !n.mustNotLead() {
+		// The members still connect to each other, so their turns lie a further tick apart.
+		const nobody = cluster.ID(raft.None)
+		n.planElection(nobody, n.rankWithout(nobody)*n.cfg.Tick)
+	}
 }
 
 // campaignTransfer is the context that raft puts into a vote request when the leader has asked the
@@ -80,13 +92,18 @@ func (n *Node) outranks(request *raftpb.Message) bool {
 // planElection plans an early election after the given time. The voters other than the given member
 // take turns.
 func (n *Node) planElection(other cluster.ID, after time.Duration) {
-	voters := slices.DeleteFunc(slices.Clone(n.conf.GetVoters()), func(v uint64) bool {
-		return v == uint64(other)
-	})
-	slices.Sort(voters)
-	rank := slices.Index(voters, uint64(n.cfg.ID))
-	n.earlyElection = earlyElection{next: n.now + after + time.Duration(rank)*electionStep,
+	n.earlyElection = earlyElection{next: n.now + after + n.rankWithout(other)*electionStep,
 		until: n.now + n.electionTimeout(), term: n.Term()}
+}
+
+// rankWithout returns the number of voters whose turn comes before that of this member.
+func (n *Node) rankWithout(other cluster.ID) (rank time.Duration) {
+	for _, v := range n.conf.GetVoters() {
+		if v != uint64(other) && v < uint64(n.cfg.ID) {
+			rank++
+		}
+	}
+	return rank
 }
 
 // campaignEarly calls the planned early election when it is due. It drops the plan if there is a
