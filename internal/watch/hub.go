@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"runtime"
 	"slices"
 	"sync"
@@ -146,20 +147,25 @@ func (h *Hub) wake() {
 }
 
 // wakeLater starts streams in groups, and lets others run in between. It ends when none is left.
+// The streams of a connection start together, so that their responses share a write to its socket.
 func (h *Hub) wakeLater() {
-	for more := true; more; {
-		runtime.Gosched()
-		h.mu.Lock()
-		n := min(len(h.later), wakeAtOnce)
-		for _, s := range h.later[:n] {
-			s.signal()
+	for waiting := h.takeLater(); len(waiting) > 0; waiting = h.takeLater() {
+		slices.SortFunc(waiting, func(a, b *Stream) int { return cmp.Compare(a.conn, b.conn) })
+		for group := range slices.Chunk(waiting, wakeAtOnce) {
+			runtime.Gosched()
+			for _, s := range group {
+				s.signal()
+			}
 		}
-		clear(h.later[:n])
-		h.later = h.later[n:]
-		more = len(h.later) > 0
-		h.waking = more
-		h.mu.Unlock()
 	}
+}
+
+func (h *Hub) takeLater() (waiting []*Stream) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	waiting, h.later = h.later, nil
+	h.waking = len(waiting) > 0
+	return waiting
 }
 
 // revision passes the changes of one revision to the streams. A stream gets either all changes of a

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"hash/crc32"
 	"maps"
 	"runtime"
 	"slices"
@@ -36,6 +37,7 @@ type Config struct {
 	MaxResponse int64
 	Memory      memory.Limit // sets the sizes of the queue, and of a step through history
 	Quota       *memory.Pool // shared by streams; nil for no limit
+	Connection  string       // the same for streams that share a socket
 	Label       any          // Info has it; the package does not read it
 	Sabotage    Sabotage
 }
@@ -62,7 +64,8 @@ const (
 type Stream struct {
 	hub        *Hub
 	cfg        Config
-	queueBytes int // bounds the records in the queue
+	conn       uint32 // a hash of Config.Connection, which is quicker to sort by
+	queueBytes int    // bounds the records in the queue
 	// largeResponse is how many bytes of events the stream reads from history without a
 	// reservation. One revision can have far more: a deletion with the previous values is as large
 	// as the database.
@@ -147,6 +150,7 @@ func (h *Hub) NewStream(cfg Config) *Stream {
 	s := &Stream{hub: h, cfg: cfg, wake: make(chan struct{}, 1), watchers: map[int64]*watcher{},
 		subs:    map[wire.Range]*sub{},
 		pending: map[*sub][]*Event{}}
+	s.conn = crc32.ChecksumIEEE([]byte(cfg.Connection))
 	s.queueBytes, s.largeResponse = int(cfg.Memory.WatchQueue()), int(cfg.Memory.Page())
 	if cfg.Flush == nil {
 		s.cfg.Flush = func() error { return nil }

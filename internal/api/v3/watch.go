@@ -45,6 +45,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 	if from.ViaGateway {
 		maxResponse, limit = maxGatewayEvents, limit/jsonFactor
 	}
+	connection, _ := access.Source(ctx)
 	w := s.history.Hub().NewStream(watch.Config{
 		ClusterID: uint64(s.ClusterID()), MemberID: uint64(s.MemberID()),
 		Term: func() uint64 { return s.View().Term },
@@ -52,6 +53,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		ProgressInterval: interval + rand.N(interval/10+1),
 		FragmentBytes:    s.cfg.MaxRequestBytes + OverheadBytes,
 		HidesProgress:    from.HidesProgress,
+		Connection:       connection,
 		Label:            s.access.CallerOf(ctx),
 		Send:             out.send, Flush: out.flush,
 		MaxResponse: maxResponse,
