@@ -3,6 +3,7 @@ module github.com/cairn-kv/cairn/bench
 go 1.27.0
 
 require (
+	filippo.io/age v1.4.0
 	github.com/cairn-kv/cairn v0.0.0-00010101000000-000000000000
 	github.com/cairn-kv/cairn/compat v0.0.0-00010101000000-000000000000
 	github.com/go-zookeeper/zk v1.0.4
@@ -20,7 +21,6 @@ require (
 )
 
 require (
-	filippo.io/age v1.4.0 // indirect
 	filippo.io/hpke v0.4.0 // indirect
 	github.com/DataDog/zstd v1.5.7 // indirect
 	github.com/RaduBerinde/axisds v0.1.0 // indirect

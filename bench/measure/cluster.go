@@ -41,8 +41,6 @@ func clusterScene(p *Plan) *scene {
 func quietScene() *scene {
 	soon := targets{times(report.Time, 0.4)}
 	return &scene{members: 3, rows: []row{
-		{work: "3 members: an idle member", measure: idle,
-			targets: targets{times(report.Private, 1.2), times(report.CPUPerSecond, 0.4)}},
 		{work: "3 members: no writes after the leader goes silent",
 			measure: steady(failover((*process.Server).Pause)), targets: soon},
 		{work: "3 members: silent leader, cairn's client with all endpoints",
@@ -54,6 +52,15 @@ func quietScene() *scene {
 			measure: failover((*process.Server).Kill),
 			targets: targets{times(report.Time, 1), never(report.Time, 0.5)}},
 	}}
+}
+
+// firstStartScene times new clusters, from the start of their processes until all serve.
+func firstStartScene() *scene {
+	measure := func(_ context.Context, s *subject) (report.Sample, error) {
+		return report.Sample{report.Time: s.whole.Sub(s.spawned).Seconds()}, nil
+	}
+	return &scene{members: 3, rows: []row{{work: "3 members: the first start", measure: measure,
+		targets: targets{times(report.Time, 1)}}}}
 }
 
 // distantScene shows what it costs that the leader asks a quorum before it answers a renewal.
@@ -106,6 +113,7 @@ func newCluster(ctx context.Context, p process.Program, dir string, plan *Plan, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
+	s.spawned = time.Now()
 	for _, m := range members {
 		if err := m.Spawn(); err != nil {
 			return s, err

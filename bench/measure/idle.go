@@ -10,9 +10,16 @@ import (
 	"github.com/cairn-kv/cairn/bench/report"
 )
 
+// idleScene has a cluster of its own, so that no other row leaves work or garbage.
+func idleScene() *scene {
+	return &scene{members: 3, slow: true, rows: []row{{work: "3 members: an idle member",
+		measure: idle,
+		targets: targets{times(report.Private, 1.2), times(report.CPUPerSecond, 0.4)}}}}
+}
+
 // idle measures the mean of the members of a cluster without clients.
 func idle(_ context.Context, s *subject) (report.Sample, error) {
-	s.settle()
+	time.Sleep(s.plan.Rest)
 	before, err := s.CPU()
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,7 +26,7 @@ const (
 // row has a cluster of its own, so that its memory is not that of an earlier row.
 func pacedScenes(p *Plan) []*scene {
 	paced := func(work string, load pacedLoad, args []string, t ...report.Target) *scene {
-		t = append(t, times(report.P99, 1), never(report.Failed, 0))
+		t = append(slices.Clone(t), times(report.P99, 1), never(report.Failed, 0))
 		return &scene{members: 3, secure: true, clientCerts: true, slow: true, args: args,
 			rows: []row{{work: "paced: " + work, measure: load.measure, targets: t}}}
 	}
@@ -39,7 +40,7 @@ func pacedScenes(p *Plan) []*scene {
 	for _, size := range registrySizes {
 		instances := p.Instances * size / usualRegistry
 		scenes = append(scenes, paced(fmt.Sprintf("a registry of %d instances", instances),
-			registryLoad(instances), nil, registryTargets(size)...))
+			registryLoad(instances), nil, registryTargets...))
 	}
 	compactingNodes := p.PacedNodes * 3 / 4
 	return append(scenes,

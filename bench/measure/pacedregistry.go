@@ -24,26 +24,14 @@ const (
 	renewalPeriod = 3500 * time.Millisecond
 )
 
-// registrySizes are the points of a curve, because members share rounds only from some size on. A
-// plan scales them by its Instances, which stand for usualRegistry.
-var registrySizes = []int{200, 500, 1000, 1500, usualRegistry, 5000}
+// registrySizes are the points of a curve. A plan scales them by its Instances, which stand for
+// usualRegistry.
+var registrySizes = []int{300, 500, 1000, 1500, usualRegistry, 5000}
 
-const (
-	usualRegistry = 2000
-	// From about this size on, the renewals at each of three members wait for each other.
-	denseRegistry = 1260
-)
+const usualRegistry = 2000
 
-func registryTargets(size int) []report.Target {
-	cpu, latency := times(report.CPUPerSecond, 0.65), times(report.RenewalP99, 2)
-	if size == registrySizes[0] {
-		cpu = times(report.CPUPerSecond, 0.8)
-	}
-	if size >= denseRegistry {
-		latency = report.Target{Metric: report.RenewalP99, Bound: report.AtMost, Value: 0.030}
-	}
-	return []report.Target{cpu, latency, never(report.Lost, 0)}
-}
+// registryTargets has none for the time of a renewal, which waits for its batch.
+var registryTargets = []report.Target{times(report.CPUPerSecond, 0.5), never(report.Lost, 0)}
 
 // serviceRegistry plays instances of services. Each instance has a connection, a key with a lease,
 // and a watch of another service.

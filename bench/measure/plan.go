@@ -11,6 +11,7 @@ type Plan struct {
 	Run    time.Duration // duration of the measurement
 	Settle time.Duration // time for a server to finish background work
 	Slow   time.Duration // duration of a row that reads one page at a time
+	Rest   time.Duration // after which a new cluster without clients has settled
 	Idle   time.Duration // for which a cluster without clients is measured
 	Paced  time.Duration // for which a paced load is measured
 	Light  time.Duration // of the light load before the memory of the large store is measured
@@ -32,9 +33,10 @@ type Plan struct {
 	Touched   int // number of puts between two restarts
 	Settings  int // of the smaller file for apply; the larger one has ten times as many
 	Tasks     int // of the shorter queue; the longer one has ten times as many
+	Files     int // of a usual application; also its instances
 	Fleet     int // instances of the larger rollout; the smaller one has a tenth
 
-	Instances  int // of one paced registry; the others have from a tenth to 2.5 times as many
+	Instances  int // of one paced registry; the others have from 0.15 to 2.5 times as many
 	PacedNodes int // of the largest paced Kubernetes; the others have a twentieth, and 3/4
 	Resources  int // of each
 
@@ -83,7 +85,7 @@ func Full() Plan {
 		Slow: 2 * time.Second, Idle: 60 * time.Second, JavaWarm: time.Minute, RivalKeys: 1000,
 		Clients: 1000, Conns: 100, Space: 100_000, Page: 10_000, Keys: 1_000_000, Batch: 100,
 		Touched: 10_000, ValueSize: valueSize, Crowd: 1_000_000, Nodes: 5000, Settings: 4000,
-		Tasks: 3000, Fleet: 500,
+		Tasks: 3000, Files: 200, Fleet: 500, Rest: 15 * time.Second,
 		Paced: 30 * time.Second, Instances: 2000, PacedNodes: 2000, Resources: 150,
 		ChurnKeys: 200_000, HotKeys: 500, Compactions: 24, Flushes: flushesADay,
 		Watchers: 1000, WatchConns: 10, Events: 2000, OwnKeys: 10_000, OwnEvents: 100_000,
@@ -128,6 +130,7 @@ func Tiny() Plan {
 		Idle: 100 * time.Millisecond, JavaWarm: time.Millisecond, RivalKeys: 20,
 		Clients: 20, Conns: 4, Space: 100, Page: 500, Keys: 2000, Batch: 100, Touched: 200,
 		ValueSize: valueSize, Crowd: 400, Nodes: 20, Settings: 40, Tasks: 20, Fleet: 10,
+		Files: 10, Rest: 50 * time.Millisecond,
 		Paced: 600 * time.Millisecond, Instances: 40, PacedNodes: 60, Resources: 8,
 		ChurnKeys: 500, HotKeys: 10, Compactions: 2, Flushes: 50,
 		Watchers: 20, WatchConns: 4, Events: 50, OwnKeys: 40, OwnEvents: 400, Writers: 5,

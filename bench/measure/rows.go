@@ -51,6 +51,7 @@ func scenes(p *Plan) []*scene {
 		alone(fmt.Sprintf("%s, %d writers", watchers, p.Writers), sameKey(func(p *Plan) int {
 			return p.Writers
 		}), times(report.CPU, 0.4), times(report.Time, 0.5)),
+		fanOutScene(p),
 		alone(fmt.Sprintf("%d watchers of a key each, %d events, %d writers", p.OwnKeys, p.OwnEvents, 4*p.Writers), ownKeys,
 			times(report.CPU, 0.3), times(report.Time, 0.5)),
 		alone("lease keep-alive, "+many, keepAlives, times(report.CPUPerOp, 0.3),
@@ -58,6 +59,8 @@ func scenes(p *Plan) []*scene {
 		alone("lease keep-alive, a stream each time, "+many, keepAlivesOnce, times(report.CPUPerOp, 0.3)),
 		secureScene(p),
 		clusterScene(p),
+		idleScene(),
+		firstStartScene(),
 		quietScene(),
 		secureClusterScene(),
 		rivalScene(p),
@@ -79,6 +82,7 @@ func scenes(p *Plan) []*scene {
 		smallGetScene(),
 		queueScene(p),
 		workerScene(p),
+		listingScene(),
 		rolloutScene(p),
 		autopilotScene(p),
 		churnScene(p, p.ChurnKeys/10, 1), churnScene(p, p.ChurnKeys, 0.35),
@@ -102,7 +106,7 @@ func scenes(p *Plan) []*scene {
 		{rows: []row{{work: fmt.Sprintf("leased: %d keys expire, %d for each lease", p.Keys, keysPerLease),
 			measure: keysExpire, once: true, targets: shortWaits}}},
 	}, shapeScenes(p), busyScenes(p), noisyScenes(), pacedScenes(p), cornerScenes(p),
-		valueScenes(p))
+		commandScenes(p), valueScenes(p))
 }
 
 // loadLarge puts each key of the large store.

@@ -46,14 +46,17 @@ func TestEveryRow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	withoutEtcd := map[string]bool{}
+	for _, sc := range scenes(&plan) {
+		for _, row := range sc.rows {
+			withoutEtcd[row.work] = sc.standalone
+		}
+	}
 	var works []string
 	for _, row := range rep.Rows {
 		works = append(works, row.Work)
 		etcds := 1
-		if strings.HasPrefix(row.Work, "archive: ") || strings.HasPrefix(row.Work, "autopilot: ") ||
-			strings.HasPrefix(row.Work, "history: ") ||
-			strings.HasPrefix(row.Work, "undo: ") || strings.HasPrefix(row.Work, "render: ") ||
-			strings.HasPrefix(row.Work, "apply: ") || strings.HasPrefix(row.Work, "queue: ") {
+		if withoutEtcd[row.Work] {
 			etcds = 0
 		}
 		if strings.HasPrefix(row.Work, "rivals: ") {

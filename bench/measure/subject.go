@@ -19,6 +19,7 @@ type subject struct {
 	*process.Server
 	plan    *Plan
 	members []*process.Server
+	spawned time.Time // when the first member was started
 	whole   time.Time // since when all members run
 	spread  bool      // clients connect to all members, and not only to the leader
 

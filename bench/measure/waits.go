@@ -18,9 +18,12 @@ import (
 func waitsScene() *scene {
 	sc := &scene{}
 	for _, clients := range []int{300, 1000, 3000} {
-		sc.rows = append(sc.rows, row{
-			work:    fmt.Sprintf("waits: %d clients of HTTP get a change of one key", clients),
-			measure: deliverToWaits(clients), targets: targets{times(report.Time, 0.5)}})
+		r := row{measure: deliverToWaits(clients),
+			work: fmt.Sprintf("waits: %d clients of HTTP get a change of one key", clients)}
+		if clients <= 1000 { // beyond that, the writes to the sockets take most of the time
+			r.targets = targets{times(report.Time, 0.5)}
+		}
+		sc.rows = append(sc.rows, r)
 	}
 	return sc
 }

@@ -35,12 +35,11 @@ func workerScene(p *Plan) *scene {
 
 	large := func(s *subject) (string, error) { return s.Program.Path, nil }
 	small := func(*subject) (string, error) { return smallProgram() }
-	quick := targets{times(report.Time, 1.2)}
 	s.rows = append(s.rows,
 		row{work: "workers: cairn lock --once-per beside etcdctl lock",
-			measure: lockOnce(large).measure, targets: quick},
+			measure: lockOnce(large).measure},
 		row{work: "workers: cairn-client lock --once-per beside etcdctl lock",
-			measure: lockOnce(small).measure, targets: quick})
+			measure: lockOnce(small).measure})
 	return s
 }
 

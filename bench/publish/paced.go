@@ -16,7 +16,7 @@ var curveMetrics = []report.Metric{report.CPUPerSecond, report.RenewalP99}
 
 var pacedRows = []row{
 	show("paced: 100 puts", "100 puts and 100 gets a second", pacedMetrics[:5]...),
-	show("paced: a registry of 200 i", "a registry of 200 instances", pacedMetrics...),
+	show("paced: a registry of 300 i", "a registry of 300 instances", pacedMetrics...),
 	show("paced: a registry of 500 i", "a registry of 500 instances", curveMetrics...),
 	show("paced: a registry of 1000 i", "a registry of 1,000 instances", curveMetrics...),
 	show("paced: a registry of 1500 i", "a registry of 1,500 instances", curveMetrics...),

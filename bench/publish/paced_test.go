@@ -25,7 +25,7 @@ func TestThePagesShowAPacedLoad(t *testing.T) {
 	require.Contains(t, pages[page], "2,000 nodes, failed calls: etcd 7, cairn 0.\n")
 	require.Contains(t, pages[allRows],
 		row+" | resident memory | 200.0 MB | 400.0 MB | 0.50, **cairn loses** |\n")
-	require.Contains(t, pages[allRows], "\n- a registry of 200 instances\n", "a missing row")
+	require.Contains(t, pages[allRows], "\n- a registry of 300 instances\n", "a missing row")
 }
 
 func TestThePagesNameTheRowsOfALaterRun(t *testing.T) {
@@ -49,11 +49,11 @@ func TestThePagesNameTheRowsOfALaterRun(t *testing.T) {
 
 func TestThePagesNameCallsThatFailOnlyWithCairn(t *testing.T) {
 	pages, err := render(root, &report.Report{Rows: []*report.Row{{
-		Work:  "paced: a registry of 200 instances",
+		Work:  "paced: a registry of 300 instances",
 		Etcd:  []report.Sample{{report.P99: 0.01, report.Failed: 0, report.Lost: 0}},
 		Cairn: []report.Sample{{report.P99: 0.01, report.Failed: 3, report.Lost: 2}}}}})
 	require.NoError(t, err)
-	require.Contains(t, pages[page], "200 instances, failed calls: etcd 0, cairn 3.\n")
+	require.Contains(t, pages[page], "300 instances, failed calls: etcd 0, cairn 3.\n")
 	require.Contains(t, pages[page], ": etcd 0, cairn 2.\n")
 }
 

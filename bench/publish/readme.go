@@ -50,6 +50,9 @@ func (v view) ReadmeLines() (shown []readmeLine) {
 	return shown
 }
 
+// IsRenewal reports whether the figure is the time of a renewal, whose loss needs its reason.
+func (l readmeLine) IsRenewal() bool { return l.Metric == report.RenewalP99 }
+
 func (l line) headline() headline { return headline{l.Label, l.Metric} }
 
 // worstLoss returns the loss with the largest ratio. A count that is zero for etcd has no ratio.
@@ -67,7 +70,7 @@ func worstLoss(all []line) (worst line, found bool) {
 // chineseLabels has the rows that the READMEs always show, and those that have had a loss.
 var chineseLabels = map[string]string{
 	"100 puts and 100 gets a second": "每秒 100 次写入和 100 次读取",
-	"a registry of 200 instances":    "200 个实例的注册中心",
+	"a registry of 300 instances":    "300 个实例的注册中心",
 	"a registry of 2,000 instances":  "2,000 个实例的注册中心",
 	"a registry of 500 instances":    "500 个实例的注册中心",
 	"a registry of 1,000 instances":  "1,000 个实例的注册中心",

@@ -30,7 +30,7 @@ func TestTheReadmesShowTheLossesThatAUserWouldNotice(t *testing.T) {
 	pages, err := render(root, &report.Report{Rows: []*report.Row{
 		compare("aged by 4320 flushes: hash", report.Time, 0.001, 0.1),
 		compare("3 members: an idle member", report.Memory, 30e6, 60e6),
-		compare("paced: a registry of 200 instances", report.Memory, 10e6, 90e6),
+		compare("paced: a registry of 300 instances", report.Memory, 10e6, 90e6),
 		compare("paced: Kubernetes with 100 nodes", report.P99, 0.01, 0.015),
 		compare("paced: Kubernetes with 2000 nodes", report.P99, 0.01, 0.02),
 		againstZooKeeper("rivals: put, 1 client", 2000, 1000),

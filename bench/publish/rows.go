@@ -39,7 +39,9 @@ var (
 // The summary has one figure of each of these rows, too.
 var (
 	watchers = show("1000 watchers of a key on .*, 1 writer",
-		"1000 watchers get all changes of a key", report.Time)
+		"1000 watchers get a burst of changes of a key", report.Time)
+	oneChange = show("one change for 1000 w", "1000 watchers on 50 connections get one change",
+		report.CPUPerOp, report.Mean)
 	clusterPuts = show("3 members: put to the leader, 1000 c", "3 members: put, 1000 clients",
 		report.Throughput, report.CPUPerOp)
 	clusterPutOne = show("3 members: put to the leader, 1 c", "3 members: put, 1 client",
@@ -75,7 +77,7 @@ var rows = []row{
 	puts, putOne, gets,
 	show("secure: linearizable get over TLS, 1000 c", "get over TLS, 1000 clients",
 		report.Throughput),
-	watchers,
+	watchers, oneChange,
 	show("lease keep-alive, 1000 c", "lease keep-alive, 1000 clients", report.Throughput),
 	show("JSON: get", "get as JSON, 50 clients", report.CPUPerOp),
 	show("JSON: put", "put as JSON, 50 clients", report.CPUPerOp),
@@ -84,13 +86,20 @@ var rows = []row{
 	show("workers: 1 of .* 3000 tasks", "tasks of one `queue work`, against `xargs` and no store",
 		report.Throughput),
 	show("cairn-client: get", "`cairn-client get`, against `etcdctl get`", report.Time),
-	show("workers: cairn-client lock", "`cairn-client lock --once-per`, against `etcdctl lock`",
+	show("commands: a job of", "a job of 0.2 s with `lock --once-per`, against `etcdctl lock`",
+		report.Time),
+	show("commands: the first render of 2000 f",
+		"the first `render` of 2,000 files, against `cp` and `sync`", report.Time),
+	show("commands: the preview of undo for 10000 k",
+		"the preview of `undo` for 10,000 keys, against `etcdctl get`", report.Time),
+	show("commands: services with 2000 i", "`services` with 2,000 instances, against `etcdctl get`",
 		report.Time),
 	show("v2: put, 1 c", "put of the v2 API, 1 client", report.Throughput),
 	show("v2: put, 256 c", "put of the v2 API, 256 clients", report.Throughput, report.CPUPerOp),
 	show("kubernetes: 5000 nodes", "requests as in Kubernetes: 5000 nodes renew their leases",
 		report.Throughput),
 	clusterPuts, clusterPutOne, secureKubernetes,
+	show("3 members: the first start", "3 members: the first start", report.Time),
 	idle, killed, silent,
 	show("3 members: silent leader, cairn's", "silent leader: cairn's Go client with all endpoints",
 		report.Time, report.MaxWrite),

@@ -27,6 +27,7 @@ var headlines = []headline{
 	{puts.label, report.Throughput},
 	{gets.label, report.Throughput},
 	{watchers.label, report.Time},
+	{oneChange.label, report.CPUPerOp},
 	{clusterPuts.label, report.Throughput},
 	{clusterPutOne.label, report.Throughput},
 	{secureKubernetes.label, report.Throughput},
