@@ -15,11 +15,9 @@ import (
 // timedCommand is a command for applications, beside the nearest work with etcd or without a store.
 // Its lines are for sh, which has the programs in $CAIRN, $CLIENT and $ETCDCTL.
 type timedCommand struct {
-	work          string
-	before, other string // before is not timed, and runs only for cairn
-	own           string
-	prints        string  // a part of the output of own, which shows that it has done its work
-	goal          float64 // times the other; 0 for none
+	work, own, other string
+	prints           string  // a part of the output of own, which shows that it has done its work
+	goal             float64 // times the other; 0 for none
 }
 
 // commandScenes time the commands at a usual size, and at ten times that.
@@ -51,8 +49,7 @@ func (a authorsStore) commands() []timedCommand {
 			own:   "$CLIENT render files/ out-$$ && ls out-$$",
 			other: "cp -r files out-$$ && sync -f out-$$ && ls out-$$", prints: "0", goal: 2.5},
 		{work: fmt.Sprintf("the preview of undo for %d keys, beside get", a.keys),
-			before: "$CAIRN undo gone/ --yes; $CAIRN del gone/ --prefix",
-			own:    "$CAIRN undo gone/", other: getKeys, prints: "--yes", goal: 3.5},
+			own: "$CAIRN undo gone/", other: getKeys, prints: "--yes", goal: 3.5},
 		{work: fmt.Sprintf("services with %d instances, beside get", a.instances),
 			own: "$CLIENT services", other: getInstances, prints: "healthy"},
 		{work: fmt.Sprintf("a template of all services with %d instances, beside get", a.instances),
@@ -80,9 +77,6 @@ func (c timedCommand) row() row {
 func (c timedCommand) once(ctx context.Context, s *subject) (time.Duration, error) {
 	if s.Program.Kind == process.Etcd {
 		return s.shell(ctx, c.other, "")
-	}
-	if _, err := s.shell(ctx, c.before, ""); err != nil {
-		return 0, err
 	}
 	return s.shell(ctx, c.own, c.prints)
 }

@@ -2,6 +2,7 @@ package past
 
 import (
 	"context"
+	"slices"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
@@ -62,6 +63,9 @@ func (r *recentChanges) fill(ctx context.Context, c *client.Client, h *history) 
 }
 
 func (r *recentChanges) add(c Change) {
+	if len(r.changes) == cap(r.changes) { // the small steps of append would copy it five times
+		r.changes = slices.Grow(r.changes, len(r.changes))
+	}
 	r.changes, r.bytes = append(r.changes, c), r.bytes+c.size()
 	for r.bytes > maxTailBytes {
 		r.bytes, r.after = r.bytes-r.changes[0].size(), r.changes[0].In.Revision
