@@ -22,9 +22,13 @@ type Entry struct {
 // Entry prepares the entry of an instance in the layout of a framework. It checks that the user may
 // write it, and writes nothing.
 //
-// The layouts, names, addresses and metadata (KEY=VALUE) are those of "cairn run". An empty layout
-// is that of Register.
-func (s Service) Entry(
+// The layouts, names and addresses are those of "cairn run". An empty layout is that of Register.
+func (s Service) Entry(ctx context.Context, layout, address string) (*Entry, error) {
+	return s.EntryWithMetadata(ctx, layout, address)
+}
+
+// EntryWithMetadata is Entry with the values of "cairn run --meta": each is KEY=VALUE.
+func (s Service) EntryWithMetadata(
 	ctx context.Context, layout, address string, metadata ...string,
 ) (*Entry, error) {
 	a, err := keylayout.Announce(cmp.Or(layout, keylayout.Endpoints), s.Name, address)

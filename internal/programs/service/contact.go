@@ -238,7 +238,7 @@ func (d *driver) ask(next *contact, origin loss.Origin) (err error) {
 		ctx, cancel := context.WithTimeout(d.ctx, d.CallTimeout)
 		defer cancel()
 		s := registry.Service{Client: next.client, Name: l.Name, TTL: l.TTL}
-		next.entry, err = s.Entry(ctx, l.Layout, l.Addr, l.Meta...)
+		next.entry, err = s.EntryWithMetadata(ctx, l.Layout, l.Addr, l.Meta...)
 	}
 	if errors.Is(err, rpctypes.ErrUserEmpty) {
 		return fmt.Errorf("%w: give --user", err)
