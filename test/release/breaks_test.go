@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"os/exec"
@@ -50,8 +51,30 @@ func brokenName(line string) string {
 		return words[2]
 	case "grpc":
 		return last[strings.LastIndex(last, "/")+1:]
+	case "exit":
+		command, _, _ := strings.Cut(strings.TrimPrefix(line, "exit "), ":")
+		return command
+	case "json":
+		_, field, _ := strings.Cut(line, ": ")
+		path, rest, _ := strings.Cut(field, " ")
+		if value, ok := strings.CutPrefix(rest, "= "); ok {
+			return value
+		}
+		return strings.TrimSuffix(path[strings.LastIndex(path, ".")+1:], "[]")
+	case "key":
+		return cmp.Or(keyMark.FindString(last), last)
 	}
 	return last // a route, a variable or a text
+}
+
+// keyMark is the part of a key that does not come from the name of a queue, a job or a service.
+var keyMark = regexp.MustCompile(`\.cairn/\w+|taken|failed|last-run|drained`)
+
+// isForScripts reports whether a break is of a kind that needs its upgrade step even if the manual
+// does not show the name. The manual says to use -w json, for instance, and lists no fields.
+func isForScripts(line string) bool {
+	kind, _, _ := strings.Cut(line, " ")
+	return slices.Contains([]string{"exit", "json", "env", "key"}, kind)
 }
 
 // upgradeSteps returns the sections "Before you upgrade" of all that has come after a release.
@@ -83,13 +106,26 @@ func TestEachBreakOfTheManualHasItsUpgradeStep(t *testing.T) {
 	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	require.NoError(t, err)
 	steps := upgradeSteps(string(changelog), newest().Version)
-	for _, line := range acceptedBreaks(t) {
-		name := brokenName(line)
-		if manualShows(t, newest().Commit, name) && !namesWord(steps, name) {
-			t.Errorf("the manual shows %s: write its step below \"Before you upgrade\" in "+
-				"CHANGELOG.md (%s)", name, line)
-		}
+	for _, line := range withoutStep(t, acceptedBreaks(t), steps) {
+		t.Errorf("programs may use %s: write its step below \"Before you upgrade\" in "+
+			"CHANGELOG.md (%s)", brokenName(line), line)
 	}
+}
+
+// withoutStep returns the breaks that need an upgrade step, and lack it.
+func withoutStep(t *testing.T, breaks []string, steps string) []string {
+	return slices.DeleteFunc(slices.Clone(breaks), func(line string) bool {
+		name := brokenName(line)
+		return namesWord(steps, name) ||
+			(!isForScripts(line) && !manualShows(t, newest().Commit, name))
+	})
+}
+
+func TestABreakForScriptsAlwaysNeedsItsStep(t *testing.T) {
+	needed := []string{"flag start --data-dir", "json ls: .unshown_field string",
+		"env the key a gives UNSHOWN_NAME", "exit unshown --flag: a case: 3", "key a: unshown/ID"}
+	all := append([]string{"flag start --unshown-flag", "json ls: .named string"}, needed...)
+	require.Equal(t, needed, withoutStep(t, all, "`named` is gone"))
 }
 
 func TestTheProgramKnowsThePreviousRelease(t *testing.T) {
@@ -108,6 +144,12 @@ func TestTheNameOfEachKindOfBreak(t *testing.T) {
 		"metric member etcd_server_has_leader gauge":                "etcd_server_has_leader",
 		"grpc /cairn.Limits/List":                                   "List",
 		"route member POST /v3/kv/range":                            "/v3/kv/range",
+		"exit lock --no-wait: taken: 75":                            "lock --no-wait",
+		"json services: .services[].halt.held number":               "held",
+		"json doctor: .findings[].commands[] string":                "commands",
+		"json queue list: .state = failed":                          "failed",
+		"env the key db/host gives DB_HOST":                         "DB_HOST",
+		"key a job: cron/report.last-run":                           "last-run",
 		"variable ETCDCTL_CACERT":                                   "ETCDCTL_CACERT",
 	} {
 		assert.Equal(t, name, brokenName(line))

@@ -69,6 +69,7 @@ func takeSurvey(t *testing.T, want facts) facts {
 	s.variables()
 	s.methods()
 	s.pages()
+	s.scripts()
 	program := must(os.ReadFile(process.Binary))(t)
 	for _, name := range want.of("text") {
 		if bytes.Contains(program, []byte(name)) {
@@ -132,6 +133,7 @@ func TestAddRecords(t *testing.T) {
 	t.Run("surface", func(t *testing.T) {
 		want := recorded(t)
 		addTexts(t, want, os.DirFS(source))
+		addFindings(t, want, os.DirFS(source))
 		lines := strings.Join(slices.Sorted(maps.Keys(takeSurvey(t, want))), "\n") + "\n"
 		require.NoError(t, os.WriteFile(surfaceRecord, []byte(lines), 0o644))
 	})
@@ -157,4 +159,15 @@ func addTexts(t *testing.T, want facts, source fs.FS) {
 		}
 		return err
 	}))
+}
+
+// addFindings adds the codes of the doctor that the manual lists for scripts.
+func addFindings(t *testing.T, want facts, source fs.FS) {
+	page := string(must(fs.ReadFile(source, "docs/guide/doctor.md"))(t))
+	_, table, found := strings.Cut(page, "| subject | codes |\n")
+	require.True(t, found, "the manual has lost its table of codes")
+	table, _, _ = strings.Cut(table, "\n\n")
+	for _, m := range regexp.MustCompile("`(.+?)`").FindAllStringSubmatch(table, -1) {
+		want.add("text", m[1])
+	}
 }
