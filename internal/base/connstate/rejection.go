@@ -18,26 +18,35 @@ const rejectionWait = 2 * time.Second
 // ErrRejected says that the members answer, but do not accept the client's certificate.
 var ErrRejected = errors.New("the members reject the client's certificate")
 
-// Rejection returns ErrRejected if an endpoint refuses the handshake, and no other one accepts it.
-// gRPC does not tell: it often sees only that the connection is closed.
+// ErrExpired says that the members object only to the dates of the client's certificate. Unlike
+// ErrRejected, it does not mean that somebody has taken the client's rights away.
+var ErrExpired = errors.New("the members reject the client's certificate, because it has " +
+	"expired or is not valid yet: renew it, or correct the clocks")
+
+// Rejection returns ErrRejected or ErrExpired if an endpoint refuses the handshake, and no other
+// one accepts it. gRPC does not tell: it often sees only that the connection is closed.
 func Rejection(ctx context.Context, endpoints []string, cfg *tls.Config) error {
 	results := make(chan error, len(endpoints))
 	for _, endpoint := range endpoints {
 		go func() { results <- shakeHands(ctx, endpoint, cfg) }()
 	}
-	var rejection error
+	var rejection, expiry error
 	for range endpoints {
 		err := <-results
 		if err == nil {
 			return nil
 		}
 		alert, ok := errors.AsType[*net.OpError](err)
-		if ok && alert.Op == "remote error" && concernsCertificate(alert.Err) {
+		switch {
+		case !ok || alert.Op != "remote error":
+		case alert.Err.Error() == "tls: expired certificate":
+			expiry = ErrExpired
+		case concernsCertificate(alert.Err):
 			rejection = fmt.Errorf("%w (%v): give a valid one with --cert and --key", ErrRejected,
 				alert.Err)
 		}
 	}
-	return rejection
+	return cmp.Or(rejection, expiry)
 }
 
 // concernsCertificate leaves out the alerts of a proxy or a member that is broken. Package tls

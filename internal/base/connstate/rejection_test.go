@@ -2,14 +2,46 @@ package connstate
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/certs"
 )
+
+func TestAnExpiredCertificateIsNoRevocation(t *testing.T) {
+	ca := certs.NewCA(t, "ca")
+	member := ca.Issue(t, "member", []string{"127.0.0.1"}).TLS(t)
+	start := func(version uint16, trusted *certs.CA) string {
+		s := httptest.NewUnstartedServer(http.NotFoundHandler())
+		s.TLS = &tls.Config{Certificates: []tls.Certificate{member}, MaxVersion: version,
+			ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: trusted.Pool()}
+		s.Config.ErrorLog = log.New(io.Discard, "", 0)
+		s.StartTLS()
+		t.Cleanup(s.Close)
+		return s.URL
+	}
+	old := ca.Issue(t, "app", nil, func(c *x509.Certificate) {
+		c.NotBefore, c.NotAfter = time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)
+	})
+	cfg := &tls.Config{RootCAs: ca.Pool(), Certificates: []tls.Certificate{old.TLS(t)}}
+	newer, older := start(tls.VersionTLS13, ca), start(tls.VersionTLS12, ca)
+	for _, endpoint := range []string{newer, older} {
+		err := Rejection(t.Context(), []string{endpoint}, cfg)
+		require.ErrorContains(t, err, "has expired")
+		require.NotErrorIs(t, err, ErrRejected)
+	}
+	distrusts := start(tls.VersionTLS13, certs.NewCA(t, "another"))
+	for _, endpoints := range [][]string{{newer, distrusts}, {distrusts, newer}} {
+		require.ErrorIs(t, Rejection(t.Context(), endpoints, cfg), ErrRejected)
+	}
+}
 
 func TestOnlyAnAlertOfAllThatAnswerIsARejection(t *testing.T) {
 	serve := func(cfg *tls.Config) *httptest.Server {

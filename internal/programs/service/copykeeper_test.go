@@ -45,6 +45,7 @@ func TestThereIsNoCopyWhileTheClusterRefuses(t *testing.T) {
 func TestACopyOutlastsOtherErrors(t *testing.T) {
 	k := keeperWithFile(t)
 	k.removeIfRefused(rpctypes.ErrNoLeader)
+	k.removeIfRefused(connstate.ErrExpired)
 	k.removeIfRefused(listingError{rpctypes.ErrPermissionDenied})
 	require.FileExists(t, k.file.Path)
 }
