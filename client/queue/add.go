@@ -14,7 +14,8 @@ import (
 )
 
 // Add adds a task. It needs permission only for NAME/. A user who may also write below NAME.taken/
-// declares the queue in the same step.
+// declares the queue in the same step. Each worker gets exactly these bytes, so end the value with
+// a line feed if a shell script reads it as a line.
 func (q Queue) Add(ctx context.Context, value string) error {
 	if err := q.validate(); err != nil {
 		return err
