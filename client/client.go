@@ -118,6 +118,9 @@ func New(cfg Config) (*Client, error) {
 		c.Close()
 		return nil, err
 	}
+	if c.tokens.refreshable() {
+		c.owned.Go(c.checkTokens)
+	}
 	if cfg.AutoSyncInterval > 0 {
 		c.owned.Go(c.autoSync)
 	}

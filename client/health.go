@@ -54,6 +54,7 @@ type server struct {
 	refused bool      // the last answer was that the server has no leader, or no majority
 	err     error     // the last reason why it did not work, nil since it has worked again
 	probing bool
+	met     bool // a connection has been ready
 
 	out   atomic.Bool // left out
 	since time.Time   // when out has changed
@@ -134,6 +135,10 @@ func (s *servers) unreachable(sv *server, err error) {
 func (s *servers) connected(sv *server) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if sv.met {
+		s.c.tokens.doubt(sv)
+	}
+	sv.met = true
 	if sv.out.Load() {
 		sv.retry = time.Now()
 		s.rouse()
@@ -166,6 +171,8 @@ func (s *servers) begin(sv *server, stream bool) func(balancer.DoneInfo) {
 		}
 		if answered(info.Err) {
 			s.works(sv)
+		} else {
+			s.c.tokens.doubt(sv)
 		}
 	}
 }
@@ -379,6 +386,20 @@ func (s *servers) leaveOut(sv *server, err error, now time.Time) {
 	sv.refused, sv.quiet = false, time.Time{}
 	s.c.logger().Warn("an endpoint does not answer, so calls go to others", "endpoint", sv.addr,
 		"error", err)
+	s.disconnect(sv)
+}
+
+// reconnect ends the calls and streams at all servers.
+func (s *servers) reconnect() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sv := range s.all {
+		s.disconnect(sv)
+	}
+}
+
+// disconnect ends the calls and streams at a server. The caller holds s.mu.
+func (s *servers) disconnect(sv *server) {
 	if sv.streams > 0 {
 		s.endStreams()
 		s.streamsOK, s.endStreams = context.WithCancel(context.Background())

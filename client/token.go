@@ -23,6 +23,7 @@ type tokenSource struct {
 	fetch    func(ctx context.Context, user, password string) (string, error)
 
 	fetching chan struct{} // one element; the goroutine that takes it may fetch a token
+	doubts   chan *server  // see checkTokens
 	mu       sync.Mutex
 	token    string
 	round    uint64 // number of fetches, so that a caller notices the fetch of another one
@@ -30,7 +31,7 @@ type tokenSource struct {
 
 func newTokenSource(user, password, token string) *tokenSource {
 	t := &tokenSource{user: user, password: password, token: token,
-		fetching: make(chan struct{}, 1)}
+		fetching: make(chan struct{}, 1), doubts: make(chan *server, 1)}
 	t.fetching <- struct{}{}
 	return t
 }
@@ -84,10 +85,17 @@ func (c *Client) outgoing(ctx context.Context) (context.Context, uint64) {
 	md, _ := metadata.FromOutgoingContext(ctx)
 	add := []string{rpctypes.MetadataClientAPIVersionKey, version.APIVersion}
 	token, round := c.tokens.current()
-	if token != "" && len(md.Get(metadataToken)) == 0 {
+	if token != "" && len(md.Get(metadataToken)) == 0 && ctx.Value(noToken{}) == nil {
 		add = append(add, metadataToken, token)
 	}
 	return metadata.AppendToOutgoingContext(ctx, add...), round
+}
+
+// noToken is the key of a context whose calls do not get the client's token.
+type noToken struct{}
+
+func withoutToken(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noToken{}, true)
 }
 
 // WithRequireLeader asks the server to fail calls and streams of this context
