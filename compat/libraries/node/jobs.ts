@@ -3,7 +3,22 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Etcd3, EtcdLockFailedError, type IOptions } from 'etcd3';
+import { BrokenCircuitError, CircuitState, ConsecutiveBreaker, circuitBreaker, handleWhen } from 'cockatiel';
+import { Etcd3, EtcdLockFailedError, type IOptions, isRecoverableError } from 'etcd3';
+
+// The library's own circuit breaker lets calls wait for its trial call. If a restarted member
+// refuses the token of that call, the retry waits for itself, and so does each later call. That
+// happens with etcd too. This breaker sends such calls to another member.
+function breakerWithoutWaits() {
+  const breaker = circuitBreaker(handleWhen(isRecoverableError), {
+    halfOpenAfter: 5000,
+    breaker: new ConsecutiveBreaker(3),
+  });
+  const execute = breaker.execute.bind(breaker);
+  breaker.execute = (call, signal) =>
+    breaker.state === CircuitState.HalfOpen ? Promise.reject(new BrokenCircuitError()) : execute(call, signal);
+  return breaker;
+}
 
 const [endpoints, ca, username, password] = process.argv.slice(2);
 const options: IOptions = {
@@ -17,6 +32,7 @@ const options: IOptions = {
   },
   // Keepalive does not notice a member that hangs before the handshake.
   defaultCallOptions: (call) => (call.isStream ? {} : { deadline: Date.now() + 5000 }),
+  faultHandling: { host: breakerWithoutWaits },
 };
 // All watches of a client share a stream, which keeps an expired token. So each job that watches
 // gets a new client.
@@ -72,9 +88,7 @@ const commands: Record<string, (...args: string[]) => Promise<unknown>> = {
   async lock(key, holder) {
     for (;;) {
       try {
-        // An attempt can hang when a member restarts.
-        const lock = await Promise.race([client.lock(key).ttl(600).acquire(), sleep(15_000)]);
-        if (!lock) throw new Error('timeout');
+        const lock = await client.lock(key).ttl(600).acquire();
         releases.set(key + holder, () => lock.release());
         return;
       } catch (error) {

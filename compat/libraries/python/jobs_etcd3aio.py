@@ -61,7 +61,8 @@ class Jobs(Driver):
             if (key, holder) in self.held:  # a failed attempt leaves its key in the queue
                 await self.unlock(key, holder)
             self.held[key, holder] = prize
-            # A waiter does not notice that the server has canceled its watch.
+            # A restarted member refuses the old token, and cancels the watch of a waiter. The
+            # library ignores that, and waits for ever, with etcd too.
             with suppress(TimeoutError):
                 await asyncio.wait_for(prize.__aenter__(), 20)
                 return
