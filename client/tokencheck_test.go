@@ -42,6 +42,7 @@ func withIndexedTokens(t *testing.T, test func(*testing.T, *indexed)) {
 		s.SetHook(s.awaitIndex)
 		s.c = dial(t, s.Server, func(cfg *client.Config) {
 			cfg.Username, cfg.Password, cfg.Log = "u", "p", new(logText).logger()
+			cfg.DialKeepAliveTime = -1 // pings would make the server end the connection
 			cfg.DialOptions = append(cfg.DialOptions, grpc.WithChainUnaryInterceptor(s.addIndex))
 		})
 		test(t, s)
@@ -67,7 +68,8 @@ func (s *indexed) awaitIndex(ctx context.Context, method string, _ any) error {
 	if method == "Auth/Authenticate" && s.leaderless.Load() {
 		return rpctypes.ErrGRPCNoLeader
 	}
-	_, digits, _ := strings.Cut(strings.Join(metadata.ValueFromIncomingContext(ctx, "token"), ""), ".")
+	token := strings.Join(metadata.ValueFromIncomingContext(ctx, "token"), "")
+	_, digits, _ := strings.Cut(token, ".")
 	index, _ := strconv.ParseInt(digits, 10, 64)
 	for ctx.Err() == nil && (index > s.applied.Load() || s.frozen.Load()) {
 		time.Sleep(10 * time.Millisecond)
@@ -86,10 +88,12 @@ func TestACallAndAWatchOutlastARestoreWithPasswords(t *testing.T) {
 	for _, election := range []time.Duration{0, 2 * time.Minute} {
 		withIndexedTokens(t, func(t *testing.T, s *indexed) {
 			changes := s.c.Watch(t.Context(), "a", client.WithRev(2))
+			synctest.Wait()
 			s.Stop()
+			time.Sleep(time.Second)
 			var waiting sync.WaitGroup
 			var err error
-			waiting.Go(func() { err = s.getWithin(time.Hour) })
+			waiting.Go(func() { err = s.getWithin(election + time.Minute) })
 			time.Sleep(time.Second)
 			s.beginAt(3)
 			s.leaderless.Store(true)
