@@ -112,6 +112,46 @@ func TestACrashInAJoinLosesNothing(t *testing.T) {
 	})
 }
 
+// A fork and an expiry must judge a file by its newest change.
+func TestAJoinedFileIsAsNewAsItsLastPart(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		r := w.recorderOfAYear(wire.Level4)
+		r.compactOften(20 * time.Minute)
+		r.local.Stop()
+		last := r.local.files[2]
+		require.NoError(t, r.local.join(0, 3))
+		require.Equal(t, last.birth, r.local.files[0].birth)
+		stored, err := readLocalSummary(r.fileNames()[0])
+		require.NoError(t, err)
+		require.Equal(t, last.Written, stored.Written)
+		require.Equal(t, last.Position.Index, stored.Position.Index)
+	})
+}
+
+func TestLargeFilesAreNotJoined(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		r := w.recorderOfAYear(wire.Level5)
+		for _, key := range []string{"a", "b"} {
+			r.command(wire.KindPut, &pb.PutRequest{Key: []byte(key),
+				Value: make([]byte, localFileBytes*2/3)})
+			r.compact()
+		}
+		second := r.fileNames()[1]
+		pass(year / usualFiles)
+		r.compactOften(10 * time.Minute)
+		require.FileExists(t, second)
+	})
+}
+
+func TestJoinedEndingsKeepEachRevisionOnce(t *testing.T) {
+	span := func(first, last int64, cause endings.Cause) endings.Span {
+		return endings.Span{First: first, Last: last, Cause: cause}
+	}
+	first := endings.Spans{span(2, 2, endings.Expired), span(4, 6, endings.Deleted)}
+	next := endings.Spans{span(4, 6, endings.Deleted), span(7, 7, endings.Revoked)}
+	require.Equal(t, append(slices.Clone(first), next[1]), appendSpans(first, next))
+}
+
 func TestAJoinWaitsForALook(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		r := w.recorderOfAYear(wire.Level5)
