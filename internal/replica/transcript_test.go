@@ -30,6 +30,7 @@ import (
 // with -rewrite, and read them.
 //
 //	cluster 3               three members, a to c; a leads
+//	cluster 3 c             the same, but c is cut off from the beginning
 //	run 2s                  time passes
 //	put a k                 a client asks member a to put a key
 //	v2put a k               ... through the v2 API
@@ -190,6 +191,9 @@ func (s *stage) command(cmd string, args []datadriven.CmdArg) {
 		require.NoError(s.t, err)
 		for _, m := range first {
 			s.start(m.Name, entries)
+		}
+		for _, late := range args[1:] {
+			s.actor(late.Key).cut = true
 		}
 		s.run(3 * time.Second)
 	case "keep":
@@ -418,6 +422,10 @@ func (a *actor) step() (busy bool) {
 		if q.Kind == poll.AskDigest {
 			sum, err := s.actor(s.name(q.To)).machine.View().DigestReport(q.Since, q.Index)
 			a.r.Replied(s.now, poll.Reply{Question: q, Err: err, Digest: sum})
+			continue
+		}
+		if q.Kind == poll.AskVersion && s.actor(s.name(q.To)).cut {
+			a.r.Replied(s.now, poll.Reply{Question: q, Err: wire.ErrTimeout})
 			continue
 		}
 		a.r.Replied(s.now, poll.Reply{Question: q, Version: "3.7.0",

@@ -34,7 +34,11 @@ type versions struct {
 // second; first is set for the first time in a term.
 func (r *Replica) agreeOnVersions(now time.Duration, first bool) {
 	downgrade := r.view.Downgrade.Enabled && now-r.askedDowngrade >= r.cfg.DowngradeEvery
-	if r.asking || !first && !downgrade && now-r.askedVersions < versionsEvery {
+	// The first leader is often elected before the last founder runs.
+	lateFounder := r.view.Cluster.Version() == firstVersion &&
+		r.roster().AllOthers(func(p PeerState) bool { return p.Active })
+	due := first || downgrade || lateFounder || now-r.askedVersions >= versionsEvery
+	if r.asking || !due {
 		return
 	}
 	r.foundHistory()
