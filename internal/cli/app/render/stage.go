@@ -126,7 +126,7 @@ func stageIn(
 	if err == nil {
 		err = checkReaders(s.access, want)
 	}
-	if err = errors.Join(err, group.join(f), f.Close()); err != nil {
+	if err = errors.Join(err, group.join(f)); err != nil {
 		s.discard()
 		return nil, s.withoutName(err)
 	}

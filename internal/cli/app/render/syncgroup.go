@@ -1,8 +1,10 @@
 package render
 
 import (
+	"cmp"
+	"errors"
 	"os"
-	"sync/atomic"
+	"sync"
 )
 
 // manyFiles is the number of files or folders from which one sync of their file system is worth
@@ -14,10 +16,14 @@ type syncGroup struct {
 	// dir is open before the first write, because the call reports only later errors.
 	dir    *os.File
 	device uint64
-	joined atomic.Bool
+
+	mu     sync.Mutex
+	joined int
+	few    []*os.File // the first members stay open: if no more come, each gets its own sync
 }
 
-// newSyncGroup returns nil if each file has to be synced by itself.
+// newSyncGroup takes the highest number of files that may join. It returns nil if each has to be
+// synced by itself.
 func newSyncGroup(root *os.Root, files int) *syncGroup {
 	if files < manyFiles {
 		return nil
@@ -34,12 +40,16 @@ func newSyncGroup(root *os.Root, files int) *syncGroup {
 	return &syncGroup{dir: dir, device: device}
 }
 
-// join leaves a file to the sync of the group. It syncs one of another file system at once.
+// join leaves the sync and the close of a file to the group. For a file of another file system, it
+// does both at once.
 func (g *syncGroup) join(f *os.File) error {
-	if g != nil && g.admits(f) {
+	if !g.admits(f) {
+		return errors.Join(f.Sync(), f.Close())
+	}
+	if g.keep(f) {
 		return nil
 	}
-	return f.Sync()
+	return f.Close()
 }
 
 // joinFolder reports whether the group will sync a folder.
@@ -51,27 +61,52 @@ func (g *syncGroup) joinFolder(root *os.Root, name string) bool {
 	if err != nil {
 		return false
 	}
-	defer func() { _ = dir.Close() }()
-	return g.admits(dir)
+	admitted := g.admits(dir)
+	if !admitted || !g.keep(dir) {
+		_ = dir.Close()
+	}
+	return admitted
 }
 
 func (g *syncGroup) admits(f *os.File) bool {
-	device, ok := deviceOf(f)
-	if !ok || device != g.device {
+	if g == nil {
 		return false
 	}
-	g.joined.Store(true)
+	device, ok := deviceOf(f)
+	return ok && device == g.device
+}
+
+// keep counts a member, and reports whether it has to stay open.
+func (g *syncGroup) keep(f *os.File) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.joined++
+	if g.joined >= manyFiles {
+		return false
+	}
+	g.few = append(g.few, f)
 	return true
 }
 
 // finish syncs the files that have joined.
-func (g *syncGroup) finish() error {
+func (g *syncGroup) finish() (err error) {
 	if g == nil {
 		return nil
 	}
 	defer func() { _ = g.dir.Close() }()
-	if !g.joined.Load() { // all files were right
-		return nil
+	many := g.joined >= manyFiles
+	if many {
+		err = syncFileSystem(g.dir)
 	}
-	return syncFileSystem(g.dir)
+	for _, f := range g.few {
+		if !many {
+			err = cmp.Or(err, f.Sync())
+		}
+		err = cmp.Or(err, f.Close())
+	}
+	// The name of a staged file is random, but each try should have the same message.
+	if failed, ok := errors.AsType[*os.PathError](err); ok {
+		failed.Path = g.dir.Name()
+	}
+	return err
 }
