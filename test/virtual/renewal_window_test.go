@@ -74,12 +74,13 @@ func TestNoLeaseOfARegistryEndsForItsWait(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		leader.Start()
 	}
+	isolateLeader := func(c *virtual.Cluster) { c.Leader().Isolate() }
 	for name, fault := range map[string]struct {
 		ttls  []int64
 		begin func(*virtual.Cluster)
 	}{
 		"the leader crashes":    {[]int64{2, 3, 4, 5, 10}, crashLeader},
-		"the leader is cut off": {[]int64{4, 5, 10}, func(c *virtual.Cluster) { c.Leader().Isolate() }},
+		"the leader is cut off": {[]int64{4, 5, 10}, isolateLeader},
 		"a sync takes 1.2 s":    {[]int64{4, 5, 10}, slowDisks(1200 * time.Millisecond)},
 		"elections on slow disks": {[]int64{4, 5, 10}, func(c *virtual.Cluster) {
 			slowDisks(200 * time.Millisecond)(c)
