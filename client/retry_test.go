@@ -19,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/wire/refusal"
 	"github.com/cairn-kv/cairn/test/fakekv"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // failing makes the first n calls of a method fail and counts all of them.
@@ -268,4 +269,29 @@ func TestSnapshotReadsToTheEndOrSaysWhyNot(t *testing.T) {
 	s.Stop()
 	_, err = io.ReadAll(resp.Snapshot)
 	require.Error(t, err)
+}
+
+func TestCallsGoToAllEndpointsAndNotToARemovedOne(t *testing.T) {
+	first, c := start(t)
+	second, _ := start(t)
+	atFirst, atSecond := failing(first, "KV/Put", 0, nil), failing(second, "KV/Put", 0, nil)
+	put := func() {
+		_, err := c.Put(timeout(t), "a", "1")
+		require.NoError(t, err)
+	}
+	c.SetEndpoints(first.Addr, second.Addr)
+	testtime.Until(t, "calls at both servers", func() bool {
+		atFirst.Store(0)
+		atSecond.Store(0)
+		put()
+		put()
+		return atFirst.Load() == 1 && atSecond.Load() == 1
+	})
+
+	c.SetEndpoints(second.Addr)
+	for range 4 {
+		put()
+	}
+	require.EqualValues(t, 1, atFirst.Load())
+	require.EqualValues(t, 5, atSecond.Load())
 }

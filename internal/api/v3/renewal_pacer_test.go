@@ -44,13 +44,14 @@ func TestAStreamRemembersFewLeases(t *testing.T) {
 	}
 }
 
-// pacedMember is a member whose rounds take a fixed time. A lease has a TTL of 10 s, unless its
-// ID is negative: then it does not exist.
+// pacedMember is a member whose rounds take a fixed time. All leases have the same TTL. One with a
+// negative ID does not exist.
 type pacedMember struct {
 	*member
 	t         *testing.T
 	server    *leaseServer
 	roundTime time.Duration
+	ttl       int64
 	rounds    atomic.Int64
 	failure   atomic.Pointer[error]
 
@@ -83,7 +84,7 @@ func (r *pacedMember) Renew(_ context.Context, ids []int64) (ttls []int64, _ err
 		return []int64{wire.LeaseEnding}, nil
 	}
 	for _, id := range ids {
-		ttls = append(ttls, min(10, max(0, 10*id)))
+		ttls = append(ttls, min(r.ttl, max(0, r.ttl*id)))
 	}
 	return ttls, nil
 }
@@ -92,7 +93,7 @@ func withRegistry(t *testing.T, roundTime time.Duration, f func(t *testing.T, r 
 	m := newMember(t)
 	s := newTestServer(t, m, nil).interceptor.service
 	synctest.Test(t, func(t *testing.T) {
-		r := &pacedMember{member: m, t: t, roundTime: roundTime}
+		r := &pacedMember{member: m, t: t, roundTime: roundTime, ttl: 10}
 		r.server = &leaseServer{Leases: r, service: &service{Member: r, access: s.access}}
 		f(t, r)
 	})
@@ -102,6 +103,7 @@ func withRegistry(t *testing.T, roundTime time.Duration, f func(t *testing.T, r 
 type instance struct {
 	grpc.ServerStream
 	ctx       context.Context
+	ttl       int64
 	leave     func()
 	requests  chan int64
 	responses chan *pb.LeaseKeepAliveResponse
@@ -109,7 +111,7 @@ type instance struct {
 }
 
 func (r *pacedMember) connect() *instance {
-	i := &instance{requests: make(chan int64), ended: make(chan error, 1),
+	i := &instance{ttl: r.ttl, requests: make(chan int64), ended: make(chan error, 1),
 		responses: make(chan *pb.LeaseKeepAliveResponse, 2)}
 	i.ctx, i.leave = context.WithCancel(r.t.Context())
 	go func() { i.ended <- r.server.keepAlive(i) }()
@@ -141,7 +143,7 @@ func (i *instance) renew(t *testing.T, id int64) time.Duration {
 	i.requests <- id
 	response := <-i.responses
 	assert.Equal(t, id, response.ID)
-	assert.Equal(t, id > 0, response.TTL == 10)
+	assert.Equal(t, id > 0, response.TTL == i.ttl)
 	return time.Since(began)
 }
 
@@ -350,5 +352,16 @@ func TestAStreamWithOneLeaseEndsItsRenewalsAsAnyOther(t *testing.T) {
 		r.failure.Store(new(error(wire.ErrTimeout)))
 		i.requests <- 2
 		assert.Equal(t, wire.ErrTimeout, <-i.ended)
+	})
+}
+
+func TestTheWindowOfAShortLeaseHoldsForItsStream(t *testing.T) {
+	withRegistry(t, time.Millisecond, func(t *testing.T, r *pacedMember) {
+		r.ttl = 4
+		i := r.connect()
+		i.renew(t, 2)
+		time.Sleep(1500 * time.Millisecond)
+		r.openWindow()
+		assert.Equal(t, 100*time.Millisecond, i.renew(t, 2))
 	})
 }

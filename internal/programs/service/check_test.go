@@ -1,11 +1,15 @@
 package service
 
 import (
+	"context"
+	"errors"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -74,5 +78,32 @@ func TestWhatIsNoCheck(t *testing.T) {
 		"http://a:99999", "curl -f localhost"} {
 		_, err := ParseCheck(health, Target{Addr: "a:1"})
 		require.ErrorContains(t, err, "is no health check", health)
+	}
+}
+
+func TestChecksAreQuickOnlyUntilTheFirstGoodOne(t *testing.T) {
+	const ms, s, never = time.Millisecond, time.Second, time.Hour
+	for name, c := range map[string]struct{ goodFrom, goodUntil, at, pause time.Duration }{
+		"a quick start":        {never, never, 500 * ms, 50 * ms},
+		"a slow start":         {never, never, time.Minute, 200 * ms},
+		"a program that waits": {never, never, 3 * time.Minute, s},
+		"a healthy program":    {300 * ms, never, s, s},
+		"a later failure":      {300 * ms, 2 * s, 5 * s, s},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			results := Check(func(context.Context) error {
+				if age := time.Since(began); age < c.goodFrom || age >= c.goodUntil {
+					return errors.New("not healthy")
+				}
+				return nil
+			}).repeat(t.Context(), defaultCheckPause)
+			for time.Since(began) < c.at {
+				<-results
+			}
+			last := time.Now()
+			<-results
+			require.Equal(t, c.pause, time.Since(last), name)
+		})
 	}
 }

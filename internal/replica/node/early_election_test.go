@@ -39,3 +39,16 @@ func TestOnlyANewClusterElectsBeforeTheTimeout(t *testing.T) {
 		require.Equal(t, c.asksAt, now, name)
 	}
 }
+
+func TestAFounderCampaignsWhenItsFirstEntriesAreApplied(t *testing.T) {
+	entries, err := cluster.BootstrapEntries([]cluster.Member{{ID: 1}, {ID: 2}, {ID: 3}})
+	require.NoError(t, err)
+	m := &member{t: t, entries: entries,
+		hard: &raftpb.HardState{Term: new(uint64(bootstrapTerm)), Commit: new(uint64(3))}}
+	m.start(1, voters())
+	m.work()
+	m.node.Tick(0)
+	m.work()
+	require.Len(t, m.out, 2)
+	require.Equal(t, raftpb.MsgPreVote, m.out[0].GetType())
+}
