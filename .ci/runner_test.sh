@@ -40,7 +40,9 @@ sleep() {
 }
 suite change 2
 step broken real 1 breaks
-step small real "${MINUTES:-1}" built small ${ARGUMENT:-}
+step small real "${MINUTES:-1}"
+part nothing true
+part small-one built small ${ARGUMENT:-}
 step other idle 1 built other
 [ -z "${ALONE:-}" ] || step whole alone 1 true
 suite release 3
