@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/wire/requestid"
 	"github.com/cairn-kv/cairn/internal/wire/retry"
 )
 
@@ -114,20 +113,7 @@ func errorCode(err error) codes.Code {
 // OutcomeUnknown reports whether a write that failed with err may have taken effect all the same.
 // Read before you write again.
 func OutcomeUnknown(err error) bool {
-	switch {
-	case err == nil, errors.Is(err, ErrGuard), isMessage(err, rpctypes.ErrGRPCNoLeader),
-		isMessage(err, errDropped):
-		return false
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return true
-	case strings.Contains(err.Error(), requestid.AnswerLost):
-		return true // the caller does not know which branch of its transaction has run
-	}
-	switch errorCode(err) {
-	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled, codes.Internal, codes.Unknown:
-		return true
-	}
-	return false
+	return !errors.Is(err, ErrGuard) && retry.OutcomeUnknown(err)
 }
 
 // RateLimited reports whether a server has refused a request because there are too many at the

@@ -17,7 +17,7 @@ import (
 // succeed after a pause. All other errors are refusals, or do not come from a call.
 //
 // The caller must check that its own context has not ended. A write may have taken effect all the
-// same, so it must be safe to repeat: see client.OutcomeUnknown.
+// same, so it must be safe to repeat: see OutcomeUnknown.
 func IsTransient(err error) bool {
 	code, fromCall := codeOf(err)
 	switch {
