@@ -113,6 +113,22 @@ func (s *sizes) of(name string) (bytes int64, exact bool) {
 	return s.floor, false
 }
 
+// shrunkIn returns a function that says whether a longer prefix than the given one is smaller now.
+func (s *sizes) shrunkIn(now *tree) func(prefix string) bool {
+	var shrunk []string
+	for _, p := range s.prefixes {
+		r := wire.Prefix(p.name)
+		if isMeasured(p.name) && now.covers(r) && now.in(r).bytes < p.bytes {
+			shrunk = append(shrunk, p.name)
+		}
+	}
+	return func(prefix string) bool {
+		return slices.ContainsFunc(shrunk, func(name string) bool {
+			return name != prefix && strings.HasPrefix(name, prefix)
+		})
+	}
+}
+
 // add keeps the sizes of this minute.
 func (g *growth) add(s sizes) {
 	g.mu.Lock()

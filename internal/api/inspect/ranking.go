@@ -24,10 +24,12 @@ func (c *child) figure(o inspectpb.Order) float64 {
 	case isByUse(o):
 		return c.use.figure(o)
 	case o == inspectpb.Order_GROWTH:
-		return float64(c.bytes - c.before)
+		return float64(c.growth())
 	}
 	return float64(c.bytes)
 }
+
+func (c *child) growth() int64 { return c.bytes - c.before }
 
 // caller returns who makes most of the calls that an order counts, or "".
 func (c *child) caller(o inspectpb.Order) string {
@@ -79,6 +81,33 @@ func split(rows []child, o inspectpb.Order, childrenOf func(prefix string) []chi
 		}
 	}
 	return rows
+}
+
+// uncover replaces rows by their children where the growth of one child hides behind the deletions
+// in another one. hasShrunk says whether some prefix below a row has become smaller.
+func uncover(rows []child, hasShrunk func(prefix string) bool,
+	childrenOf func(prefix string) []child) []child {
+	looks := maxSplits
+	var walk func(rows []child) []child
+	walk = func(rows []child) (out []child) {
+		slices.SortFunc(rows, orderOf(inspectpb.Order_SIZE))
+		for _, row := range rows {
+			var below []child
+			if looks > 0 && !row.isKey && hasShrunk(row.name) {
+				looks--
+				below = walk(childrenOf(row.name))
+			}
+			if slices.ContainsFunc(below, func(c child) bool {
+				return c.growth() > max(0, row.growth())
+			}) {
+				out = append(out, below...)
+			} else {
+				out = append(out, row)
+			}
+		}
+		return out
+	}
+	return walk(rows)
 }
 
 func sumOf(rows []child, o inspectpb.Order) (sum float64) {

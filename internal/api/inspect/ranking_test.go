@@ -3,7 +3,6 @@ package inspect
 import (
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc/peer"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
@@ -41,11 +39,9 @@ func testPlanted(t *testing.T, rng *rand.Rand) {
 		m.Command(wire.KindPut, &pb.PutRequest{Key: []byte(key), Value: make([]byte, size)})
 	}
 	put := func(host, key string, size int) {
-		from := &peer.Peer{Addr: &net.TCPAddr{IP: net.ParseIP(host), Port: 1}}
-		s.cfg.Samples.Take(peer.NewContext(t.Context(), from), s.cfg.Access, access.Operations,
-			func(c *access.Cost) {
-				c.Put(&wire.PutRequest{Key: []byte(key), Value: make([]byte, size)})
-			})
+		sample(t, s, host, func(c *access.Cost) {
+			c.Put(&wire.PutRequest{Key: []byte(key), Value: make([]byte, size)})
+		})
 		store(key, size)
 	}
 
@@ -78,6 +74,32 @@ func testPlanted(t *testing.T, rng *rand.Rand) {
 	for _, isSplit := range []bool{true, false} { // the console, and cairn top
 		require.Equal(t, grower, firstBy(inspectpb.Order_GROWTH, grows, isSplit).TopGrower)
 		require.Equal(t, writer, firstBy(inspectpb.Order_WRITES, isWritten, isSplit).Writes.TopUser)
+	}
+}
+
+func TestDeletionsBesideAGrowerDoNotHideIt(t *testing.T) {
+	m := apitest.NewMember(t)
+	s := newServer(m)
+	put := func(folder string, from, to int) {
+		for i := from; i < to; i++ {
+			m.Command(wire.KindPut,
+				&pb.PutRequest{Key: fmt.Append(nil, folder, i), Value: make([]byte, 1000)})
+		}
+	}
+	for _, folder := range []string{"/app/cache/", "/app/logs/", "/metrics/"} {
+		put(folder, 0, 40)
+	}
+	s.growth.add(measure(m.KV(), time.Now()))
+	m.Command(wire.KindDeleteRange,
+		&pb.DeleteRangeRequest{Key: []byte("/app/cache/"), RangeEnd: []byte("/app/cache0")})
+	put("/app/logs/", 40, 70)
+	put("/metrics/", 40, 45)
+
+	for _, prefix := range []string{"", "/", "/app/"} {
+		page, err := s.Tree(t.Context(), &inspectpb.TreeRequest{Prefix: []byte(prefix),
+			Order: inspectpb.Order_GROWTH, Split: true})
+		require.NoError(t, err)
+		require.Equal(t, "/app/logs/", string(page.Children[0].Name), "below %q", prefix)
 	}
 }
 

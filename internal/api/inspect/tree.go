@@ -134,6 +134,8 @@ func (s *Server) Tree(ctx context.Context, q *inspectpb.TreeRequest) (*inspectpb
 		page.Next = []byte(next)
 	case isByUse(q.Order):
 		rows, more = t.largest(prefix), n
+	case q.Split && q.Order == inspectpb.Order_GROWTH:
+		rows = split(uncover(largest(prefix), past.shrunkIn(t), largest), q.Order, largest)
 	case q.Split:
 		rows = split(largest(prefix), q.Order, largest)
 	default:
