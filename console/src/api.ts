@@ -7,12 +7,23 @@ export const num = (n: Int64): number => Number(n ?? 0);
 
 // The codes of gRPC: cancelled, unknown, deadline exceeded, internal and unavailable.
 const outageCodes = [1, 2, 4, 13, 14];
-const refusedAsUnavailable = /^(etcdserver: (no leader|unhealthy cluster)|raft proposal dropped)/;
+const refusalsWithSuchCodes = [
+  "etcdserver: no leader",
+  "etcdserver: unhealthy cluster",
+  "raft proposal dropped",
+  "cairn: this member cannot serve now, try another one: ",
+  "there is no connection available",
+];
+const reads =
+  /^(cairn\/v1\/(inspect\/|limits\/list)|v3\/(kv\/range|auth\/\w+\/(get|list))|ui\/(queue\/count|undo\/(runs|preview)))/;
 
 /** codeOfStatus is for an answer without a code of gRPC. Below 500, HTTP has refused the request. */
 const codeOfStatus = (status: number) => (status === 404 ? 12 : status >= 502 ? 14 : status >= 500 ? 2 : 9);
 
 export class CallError extends Error {
+  /** The request could change nothing. An action often reads before it asks its question. */
+  ofRead = false;
+
   constructor(
     message: string,
     readonly code: number, // of gRPC
@@ -45,10 +56,11 @@ export class CallError extends Error {
   }
   /**
    * No answer tells what became of the request: a change may have been made. Each other error is a refusal. This is
-   * the rule of the Go client's OutcomeUnknown.
+   * the rule of OutcomeUnknown in internal/wire/retry.
    */
   get unanswered() {
-    if (this.fromMember && refusedAsUnavailable.test(this.message)) return false;
+    if (this.ofRead) return false;
+    if (this.fromMember && refusalsWithSuchCodes.some((words) => this.message.startsWith(words))) return false;
     return outageCodes.includes(this.code) || this.message.includes("its answer is not known any more");
   }
 }
@@ -105,7 +117,7 @@ function noAnswer(e: Error): never {
 const bodyOf = async <T>(r: Response): Promise<T> => JSON.parse(await r.text().catch(noAnswer));
 
 async function failure(r: Response): Promise<CallError> {
-  const text = await r.text();
+  const text = await r.text().catch(noAnswer);
   let error = new CallError(text.trim() || r.statusText, codeOfStatus(r.status));
   try {
     const body = JSON.parse(text);
@@ -120,9 +132,14 @@ async function failure(r: Response): Promise<CallError> {
 
 /** call sends one request to a path such as "v3/kv/range". */
 export async function call<T>(path: string, body: object = {}, signal?: AbortSignal, within?: number): Promise<T> {
-  const r = await request(path, { method: "POST", body: JSON.stringify(body), signal: limited(signal, within) });
-  if (!r.ok) throw await failure(r);
-  return bodyOf(r);
+  try {
+    const r = await request(path, { method: "POST", body: JSON.stringify(body), signal: limited(signal, within) });
+    if (!r.ok) throw await failure(r);
+    return await bodyOf(r);
+  } catch (e) {
+    if (e instanceof CallError) e.ofRead = reads.test(path);
+    throw e;
+  }
 }
 
 /** callWith is call with one more header. */
@@ -157,7 +174,7 @@ export async function stream<T>(method: string, body: object, signal: AbortSigna
 
 function result<T>(line: string): T {
   const part = JSON.parse(line);
-  if (part.error) throw new CallError(part.error.message, part.error.code);
+  if (part.error) throw new CallError(part.error.message, part.error.code, true);
   return part.result;
 }
 

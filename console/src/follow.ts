@@ -1,5 +1,6 @@
 // Keeps a list as current as the store.
 import { useEffect, useRef } from "preact/hooks";
+import { holds, type Rows } from "./aim.ts";
 import { num } from "./api.ts";
 import { report } from "./cluster.ts";
 
@@ -7,9 +8,10 @@ const restFactor = 4; // a list that is slow to load rests so many times as long
 
 /**
  * useFollow calls refresh when the revision of the store has changed, at most once in `every` milliseconds.
- * refresh returns false if the list is not current afterwards. Then it is called again.
+ * refresh returns false if the list is not current afterwards. Then it is called again. While the user aims at
+ * the rows, the list waits.
  */
-export function useFollow(refresh: () => Promise<boolean>, every = 500): void {
+export function useFollow(rows: Rows, refresh: (rows: Rows) => Promise<boolean>, every = 500): void {
   const latest = useRef(refresh);
   latest.current = refresh;
   useEffect(() => {
@@ -18,7 +20,7 @@ export function useFollow(refresh: () => Promise<boolean>, every = 500): void {
     let open = true;
     const look = async () => {
       const [now, began] = [revision(), Date.now()];
-      if (now !== seen && (await latest.current().catch(() => false))) seen = now;
+      if (now !== seen && !holds(rows) && (await latest.current(rows).catch(() => false))) seen = now;
       if (open) timer = setTimeout(look, Math.max(every, restFactor * (Date.now() - began)));
     };
     let timer = setTimeout(look, every);

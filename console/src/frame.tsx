@@ -14,7 +14,7 @@ import {
   Undo2,
 } from "lucide-preact";
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
-import { watchPointer } from "./aim.ts";
+import { isHolding, watchPointer } from "./aim.ts";
 import { needsLogin, token } from "./api.ts";
 import { type Page, available, pageOf, pages } from "./pages.ts";
 import {
@@ -127,9 +127,12 @@ export function Frame() {
       <Questions />
       {needsLogin.value && <Login />}
       <Notes />
+      <Holding />
     </>
   );
 }
+
+const Holding = () => (isHolding.value ? <p class="holding">{t.holding}</p> : null);
 
 function TopBar() {
   const edit = editing.value;

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { inspect } from "../api.ts";
 import { asName, fromBase64, fromText, range, reveal, toBase64 } from "../bytes.ts";
 import { report } from "../cluster.ts";
-import { clock, count } from "../format.ts";
+import { clock } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Filter } from "../parts/form.tsx";
 import { None } from "../parts/none.tsx";
@@ -116,7 +116,7 @@ export function Audit() {
             {without.length > 0 && <p class="quiet">{t.withoutAudit(without.join(", "))}</p>}
             {missing.length > 0 && <p class="bad">{t.membersMissing(missing.join(", "))}</p>}
             {lines.length === 0 ? (
-              <None unknown={missing.length > 0}>{t.nothingFound}</None>
+              <None unknown={missing.length > 0}>{more ? t.auditEndedEarly : t.nothingFound}</None>
             ) : (
               <Scroll label={t.pages.audit}>
                 <table>
@@ -139,7 +139,6 @@ export function Audit() {
                 </table>
               </Scroll>
             )}
-            {more && lines.length === 0 && <p class="quiet">{t.auditEndedEarly}</p>}
             {more && lines.length > 0 && (
               <button
                 type="button"
@@ -182,7 +181,7 @@ function OneLine({ line }: { line: Line }) {
       <td class="subjects">
         <Subjects of={line} />
       </td>
-      <td class="n">{line.revision ? count(line.revision) : ""}</td>
+      <td class="n">{line.revision ? line.revision : ""}</td>
       <td class="mono">{line.from}</td>
       <td class="n">{line.took_us === undefined ? "" : `${(line.took_us / 1000).toFixed(1)} ms`}</td>
     </tr>
@@ -217,7 +216,7 @@ function Subjects({ of: line }: { of: Line }) {
       {line.leases?.map((id) => named(t.lease, id.padStart(16, "0")))}
       {keys.slice(0, shownKeys).map((k, i) => (
         <span key={i}>
-          <span class="quiet">{k.op}</span> <Keys of={k} />{" "}
+          <span class="quiet">{k.op}</span> <Keys of={k} inV2={line.method.includes(" /v2/")} />{" "}
         </span>
       ))}
       {unlisted > 0 && <span class="quiet">{t.others(unlisted)} </span>}
@@ -226,8 +225,15 @@ function Subjects({ of: line }: { of: Line }) {
   );
 }
 
-function Keys({ of: k }: { of: Operation }) {
+function Keys({ of: k, inV2 }: { of: Operation; inV2: boolean }) {
   const key = k.key_base64 ?? toBase64(fromText(k.key ?? ""));
   const range_end = k.range_end_base64 ?? toBase64(fromText(k.range_end ?? ""));
+  if (inV2) {
+    return (
+      <a class="key" href={address("keys", { v: "2", p: fromBase64(key) })}>
+        <KeyName name={fromBase64(key)} plain />
+      </a>
+    );
+  }
   return range_end ? <span class="key">{rangeName({ key, range_end })}</span> : <KeyName name={fromBase64(key)} />;
 }

@@ -1,5 +1,5 @@
 // Jobs: the last run of each command of "cairn lock --once-per".
-import { fromText, reveal, toBase64 } from "../bytes.ts";
+import { type Bytes, fromText, reveal, toBase64 } from "../bytes.ts";
 import { editing, mayWrite } from "../cluster.ts";
 import { seconds, span } from "../format.ts";
 import { deleteKey, getKey } from "../kv.ts";
@@ -78,8 +78,13 @@ function List({ view, changed }: { view: View; changed: () => void }) {
   );
 }
 
+/** startOf returns the start of the run that a record tells of, or NaN. */
+const startOf = (record: Bytes) => Date.parse(/"started": *"(.+?)"/.exec(record)?.[1] ?? "");
+
 async function remove(job: Job): Promise<void> {
   const record = await getKey(fromText(job.name) + recordSuffix);
+  // The row may be old. Without the record of a newer run, the job would run twice in its period.
+  if (startOf(record.value) > Date.parse(job.started)) return tell(pt.jobHasRun, undefined, true);
   if (!(await ask(pt.removeJobQ(reveal(job.name)), pt.removeJobText(reveal(job.machine)), pt.remove, true))) return;
   if ((await deleteKey(record)).now?.modified) tell(pt.jobHasRun, undefined, true);
   else tell(t.done);

@@ -1,5 +1,6 @@
 // The rows of the page Keys: a list by position, and a tree by prefix. Both load what the screen shows.
 import { signal } from "@preact/signals";
+import { holds } from "../aim.ts";
 import { type CallError, inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, toBase64 } from "../bytes.ts";
 import type { Child, KeysPage, Row, TreePage } from "../types.ts";
@@ -49,8 +50,8 @@ export class KeyPages {
     this.error = undefined;
     const shown = Math.floor(this.wanted[0] / pageRows);
     for (const page of this.pages.keys()) if (page < shown || page > shown + 1) this.pages.delete(page);
-    await this.fetch(shown);
-    if (this.pages.has(shown + 1) && !this.error) await this.fetch(shown + 1);
+    if (!(await this.fetch(shown, true))) return false;
+    if (this.pages.has(shown + 1)) await this.fetch(shown + 1);
     await this.load(); // the list may have grown, or moved meanwhile
     return !this.error;
   }
@@ -68,11 +69,17 @@ export class KeyPages {
     for (let page = this.missing(); page !== undefined && !this.error; page = this.missing()) await this.fetch(page);
   }
 
-  private async fetch(page: number): Promise<void> {
+  /** fetch returns whether the page is current. */
+  private async fetch(page: number, mayWait = false): Promise<boolean> {
     this.busy = true;
     try {
       const body = { ...range(this.prefix), position: String(page * pageRows), limit: pageRows };
       const a = await inspect<KeysPage>("keys", body, this.stop.signal);
+      if (mayWait && holds("keys")) {
+        this.busy = false;
+        this.load(); // the user may have scrolled meanwhile
+        return false;
+      }
       this.pages.delete(page); // the newest page is the last one of the map
       this.pages.set(
         page,
@@ -88,6 +95,7 @@ export class KeyPages {
     }
     this.busy = false;
     if (!this.stop.signal.aborted) this.changed.value++;
+    return !this.error;
   }
 }
 
@@ -95,12 +103,20 @@ export interface Node extends Omit<Child, "name"> {
   name: Bytes;
   depth: number;
   open?: boolean;
-  more?: boolean; // the row stands for the children that are not loaded yet
+  more?: "before" | "after"; // the row stands for children that are not loaded
 }
 
 interface Level {
   children: Child[];
+  start: Bytes; // the name at which they begin, or "" for the first child
   next?: string;
+}
+
+interface Loading {
+  start?: Bytes; // that of the loaded level, unless it is given
+  from?: string; // the children from here on are added to the loaded ones
+  descents?: number;
+  mayWait?: boolean; // the user has not asked for it
 }
 
 const levelRows = 200;
@@ -119,6 +135,7 @@ export class Tree {
   private opened = new Set<Bytes>();
   private busy = new Set<Bytes>();
   private waiting = new Set<Bytes>(); // levels whose end was shown while they were busy
+  private sought = new Map<Bytes, Bytes>(); // the child that a level must have, once it is loaded
   private stop = new AbortController();
 
   constructor(
@@ -139,17 +156,30 @@ export class Tree {
     this.flatten();
   }
 
-  /** reveal opens all prefixes above a key. */
+  /** reveal opens all prefixes above a key, and loads the rows that lead to it. */
   reveal(key: Bytes): void {
+    if (!key.startsWith(this.prefix)) return;
+    let above = this.prefix;
     for (let i = key.indexOf(this.separator, this.prefix.length); i >= 0; i = key.indexOf(this.separator, i + 1)) {
       const name = key.slice(0, i + this.separator.length);
-      if (name.length > this.prefix.length && name !== key) this.toggle(name, true);
+      if (name === key) break;
+      this.seek(above, name);
+      this.toggle(name, true);
+      above = name;
     }
+    this.seek(above, key);
+  }
+
+  /** seek lets a large level begin at a child that is not among its loaded rows. "" is its first child. */
+  seek(prefix: Bytes, name: Bytes): void {
+    const level = this.levels.get(prefix);
+    if (!level || this.busy.has(prefix)) return void this.sought.set(prefix, name);
+    if (name < level.start || (level.next && name >= fromBase64(level.next))) this.load(prefix, { start: name });
   }
 
   more(of: Bytes): void {
     if (this.busy.has(of)) this.waiting.add(of);
-    else this.load(of, this.levels.get(of)?.next);
+    else this.load(of, { from: this.levels.get(of)?.next });
   }
 
   /** refresh asks again for all open levels, as far as they are loaded. It returns whether it has got them all. */
@@ -160,9 +190,7 @@ export class Tree {
         this.levels.delete(name);
         continue;
       }
-      current &&= !this.busy.has(name);
-      await this.load(name);
-      current &&= !this.error;
+      current = (await this.load(name, { mayWait: true })) && current;
     }
     return current;
   }
@@ -180,25 +208,37 @@ export class Tree {
     }
   }
 
-  private async load(prefix: Bytes, from?: string, descents = 0): Promise<void> {
-    if (this.busy.has(prefix)) return;
+  /** load returns whether the level is current. */
+  private async load(prefix: Bytes, how: Loading = {}): Promise<boolean> {
+    if (this.busy.has(prefix)) return false;
     this.busy.add(prefix);
     const old = this.levels.get(prefix);
+    const { start = old?.start ?? "", from, descents = 0, mayWait } = how;
+    let isCurrent = false;
     try {
-      const a = await this.children(prefix, from, Math.max(levelRows, from ? 0 : (old?.children.length ?? 0)));
-      const children = a.children ?? [];
-      this.levels.set(prefix, { children: from ? [...(old?.children ?? []), ...children] : children, next: a.next });
-      if (prefix === this.prefix) this.total = a.total;
-      this.error = undefined;
-      this.loaded = true;
-      if (!old?.children.length && descents < mostDescents) await this.descend(a, descents + 1);
+      const wanted = Math.max(levelRows, from ? 0 : (old?.children.length ?? 0));
+      const a = await this.children(prefix, from ?? (toBase64(start) || undefined), wanted);
+      if (!(mayWait && holds("keys"))) {
+        const children = [...((from && old?.children) || []), ...(a.children ?? [])];
+        this.levels.set(prefix, { children, start, next: a.next });
+        if (prefix === this.prefix) this.total = a.total;
+        this.error = undefined;
+        this.loaded = isCurrent = true;
+        // A deletion may have left no child from the start on.
+        if (start && children.length === 0) this.sought.set(prefix, "");
+        if (!old?.children.length && descents < mostDescents) await this.descend(a, descents + 1);
+      }
     } catch (e) {
       this.error = e as CallError;
     }
     this.busy.delete(prefix);
-    if (this.stop.signal.aborted) return;
+    if (this.stop.signal.aborted) return false;
     this.flatten();
+    const sought = this.sought.get(prefix);
+    this.sought.delete(prefix);
+    if (sought !== undefined) this.seek(prefix, sought);
     if (this.waiting.delete(prefix) && !from && this.levels.get(prefix)?.next) this.more(prefix);
+    return isCurrent;
   }
 
   /**
@@ -213,7 +253,7 @@ export class Tree {
       const only = name === this.separator || (folders.length === 1 && part > 0.5);
       if (!only && part < 0.9) continue;
       if (only) this.opened.add(name);
-      await this.load(name, undefined, descents);
+      await this.load(name, { descents });
       if (!only && (this.levels.get(name)?.children.length ?? Infinity) <= fewRows) this.opened.add(name);
     }
   }
@@ -222,13 +262,14 @@ export class Tree {
     const out: Node[] = [];
     const add = (prefix: Bytes, depth: number) => {
       const level = this.levels.get(prefix);
+      if (level?.start) out.push({ name: prefix, depth, more: "before" });
       for (const child of level?.children ?? []) {
         const name = fromBase64(child.name);
         const open = !child.is_key && this.opened.has(name);
         out.push({ ...child, name, depth, open });
         if (open) add(name, depth + 1);
       }
-      if (level?.next) out.push({ name: prefix, depth, more: true });
+      if (level?.next) out.push({ name: prefix, depth, more: "after" });
     };
     add(this.prefix, 0);
     this.nodes = out;

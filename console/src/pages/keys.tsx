@@ -8,6 +8,7 @@ import { useFollow } from "../follow.ts";
 import { count, size } from "../format.ts";
 import { Filter } from "../parts/form.tsx";
 import { List, rowHeight } from "../parts/list.tsx";
+import { MayCountLess } from "../parts/none.tsx";
 import { Choice, Empty, Failure, Menu, NoKeys, Share } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
@@ -121,7 +122,7 @@ function KeyTree({ prefix, sep, chosen, onFolder }: KeyTreeProps) {
     if (chosen) tree.reveal(chosen);
   }, [tree, chosen]);
   useEffect(() => () => tree.end(), [tree]);
-  useFollow(() => tree.refresh());
+  useFollow("keys", () => tree.refresh());
   tree.changed.value; // render again when it changes
   const nodes = tree.nodes;
   const [at, setAt] = useState<Bytes | undefined>(chosen);
@@ -134,7 +135,8 @@ function KeyTree({ prefix, sep, chosen, onFolder }: KeyTreeProps) {
   }, [folder?.name]);
   const open = (i: number) => {
     const n = nodes[i];
-    if (n.more) tree.more(n.name);
+    if (n.more === "before") tree.seek(n.name, "");
+    else if (n.more) tree.more(n.name);
     else if (n.is_key) change({ k: n.name, tab: undefined });
     else tree.toggle(n.name);
   };
@@ -153,8 +155,6 @@ function KeyTree({ prefix, sep, chosen, onFolder }: KeyTreeProps) {
     const at = n.name.lastIndexOf(sep, n.name.length - 1 - (n.is_key ? 0 : sep.length));
     return n.name.slice(at < 0 ? 0 : at + sep.length) || n.name;
   };
-  // A large folder is loaded from its start, so a key that a link or the search has chosen may have no row yet.
-  const isBeyond = !nodes.some((n) => n.name === chosen) && nodes.some((n) => n.more && chosen?.startsWith(n.name));
   if (!tree.loaded && tree.error) return <Failure error={tree.error} again={() => tree.refresh()} />;
   return (
     <>
@@ -166,11 +166,6 @@ function KeyTree({ prefix, sep, chosen, onFolder }: KeyTreeProps) {
         folder={folder}
         onWhole={() => setAt(undefined)}
       />
-      {chosen && isBeyond && (
-        <p class="summary">
-          <a href={address("keys", { ...route.value.params, p: chosen })}>{t.showChosenKey}</a>
-        </p>
-      )}
       {tree.loaded && nodes.length === 0 ? (
         <Nothing prefix={prefix} />
       ) : (
@@ -179,20 +174,20 @@ function KeyTree({ prefix, sep, chosen, onFolder }: KeyTreeProps) {
           label={t.pages.keys}
           count={nodes.length}
           active={active}
-          onActive={(i) => setAt(nodes[i].name)}
+          onActive={(i) => (nodes[i].more === "before" ? open(i) : setAt(nodes[i].name))}
           onOpen={open}
           onKey={key}
-          onShown={(first, last) => nodes.slice(first, last).forEach((n) => n.more && tree.more(n.name))}
+          onShown={(first, last) => nodes.slice(first, last).forEach((n) => n.more === "after" && tree.more(n.name))}
           rowProps={(i) => ({
             "aria-level": nodes[i].depth + 1,
-            "aria-expanded": nodes[i].is_key ? undefined : !!nodes[i].open,
+            "aria-expanded": nodes[i].is_key || nodes[i].more ? undefined : !!nodes[i].open,
           })}
           row={(i) => {
             const n = nodes[i];
             if (n.more)
               return (
                 <span class="quiet" style={{ paddingLeft: `${n.depth * 16 + 18}px` }}>
-                  {t.loading}
+                  {n.more === "before" ? `↑ ${t.earlierKeys}` : t.loading}
                 </span>
               );
             return (
@@ -222,7 +217,7 @@ function KeyRows({ prefix, chosen }: { prefix: Bytes; chosen?: Bytes }) {
   const pages = useMemo(() => new KeyPages(prefix), [prefix]);
   const [active, setActive] = useState(-1);
   useEffect(() => () => pages.end(), [pages]);
-  useFollow(() => pages.refresh());
+  useFollow("keys", () => pages.refresh());
   pages.changed.value; // render again when rows have come
   if (!pages.loaded && pages.error) return <Failure error={pages.error} again={() => pages.refresh()} />;
   const key = (e: KeyboardEvent) => {
@@ -277,6 +272,7 @@ function Summary({ keys, bytes, prefix, loaded, folder, onWhole }: SummaryProps)
   return (
     <p class="summary" style={{ minHeight: `${rowHeight}px` }}>
       {loaded && <span class="total">{t.keysAndBytes(count(keys), size(bytes))}</span>}
+      {loaded && <MayCountLess below={[prefix]} />}
       {folder && (
         <button type="button" class="plain chosen-folder" title={t.unchooseFolder} onClick={onWhole}>
           <span class="key">{show(folder.name)}</span> ✕

@@ -1,6 +1,7 @@
 // Live: who watches, which leases there are, and what changes now.
 import { signal } from "@preact/signals";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { holds } from "../aim.ts";
 import { type CallError, call, follow, inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, reveal, show, toBase64 } from "../bytes.ts";
 import { editing, mayWrite, rights } from "../cluster.ts";
@@ -280,7 +281,7 @@ function Events({ prefix }: { prefix: Bytes }) {
       while (batches.length > 0 && batches[0].at < Date.now() - 5000) batches.shift();
       const perSecond = batches.reduce((n, x) => n + x.count, 0) / 5;
       setPace((old) => (old.perSecond === perSecond && old.all === all ? old : { perSecond, all }));
-      if (!paused.value) setChanges(waiting.current);
+      if (!paused.value && !holds("table")) setChanges(waiting.current);
       if (batches.length > 0) setError(undefined);
     }, showEvery);
     const run = async () => {
@@ -353,7 +354,7 @@ function Events({ prefix }: { prefix: Bytes }) {
                     <KeyName name={fromBase64(c.key)} />
                   </td>
                   <td class="n">{c.deleted ? "" : size(num(c.size))}</td>
-                  <td class="n quiet">{count(num(c.revision))}</td>
+                  <td class="n quiet">{num(c.revision)}</td>
                 </tr>
               ))}
             </tbody>

@@ -2,6 +2,7 @@
 import { Crown, Lock } from "lucide-preact";
 import { inspect, num } from "../api.ts";
 import { fromBase64, fromText, range, reveal, toBase64 } from "../bytes.ts";
+import { rights } from "../cluster.ts";
 import { useLoad } from "../load.ts";
 import { MayLack, None } from "../parts/none.tsx";
 import { Scroll } from "../parts/scroll.tsx";
@@ -22,7 +23,7 @@ export function Locks() {
   const request = { ...range(prefix), limit: mostGroups };
   const found = useLoad((signal) => inspect<GroupsPage>("locks", request, signal), [prefix], every);
   // The key of a lock has no machine. The record of its job has.
-  const ofJobs = { prefix: toBase64(prefix.slice(0, prefix.lastIndexOf("/") + 1)), only: "jobs" };
+  const ofJobs = { prefix: toBase64(prefix.replace(/\/[^/]*$/, "")), only: "jobs" };
   const jobs = useLoad((signal) => askView(ofJobs, signal), [prefix], every).data?.report?.jobs ?? [];
   const machines: Machines = new Map(jobs.map((job) => [toBase64(fromText(job.holder ?? "")), job.machine]));
   return (
@@ -61,7 +62,7 @@ const Table = ({ groups, machines }: { groups: Group[]; machines: Machines }) =>
           <th class="n">{pt.fencingToken}</th>
           <th class="n">{t.left}</th>
           <th>{t.lease}</th>
-          <th>{t.owner}</th>
+          <th>{t.user}</th>
           <th>{pt.machine}</th>
         </tr>
       </thead>
@@ -92,8 +93,7 @@ function Rows({ group, machines }: { group: Group; machines: Machines }) {
           <td>
             <LeaseId of={p} />
           </td>
-          <td>{p.owner ? reveal(p.owner) : null}</td>
-          <td class="machine">{reveal(machines.get(p.key ?? "") ?? "")}</td>
+          <Owner of={p} machine={machines.get(p.key ?? "")} />
         </tr>
       ))}
       <Remarks
@@ -103,6 +103,21 @@ function Rows({ group, machines }: { group: Group; machines: Machines }) {
         columns={8}
         other="services"
       />
+    </>
+  );
+}
+
+/** Only a job stores the name of its machine. The address that renews a lease may also be that of a proxy. */
+function Owner({ of: { owner = "" }, machine }: { of: Participant; machine?: string }) {
+  const [, user = "", address] = /^(?:(.*), )?(.*)$/s.exec(owner) ?? [];
+  return (
+    <>
+      <td>{reveal(user)}</td>
+      <td class="machine">
+        {machine && <div>{reveal(machine)}</div>}
+        {address && <div class={machine && "quiet"}>{pt.renewedFrom(reveal(address))}</div>}
+        {!machine && !address && <span class="quiet">{rights.value?.root ? t.notKnown : pt.onlyForRoot}</span>}
+      </td>
     </>
   );
 }

@@ -1,7 +1,6 @@
 // Makes a key. The transaction fails if somebody has made it in the meantime.
 import { type Bytes, fromText, show, typed } from "../bytes.ts";
 import { typedCount } from "../figures.ts";
-import { count } from "../format.ts";
 import { createKey } from "../kv.ts";
 import { Field, FormDialog, useForm } from "../parts/form.tsx";
 import { change } from "../route.ts";
@@ -21,7 +20,7 @@ export function NewKey({ below, onClose }: { below: Bytes; onClose: () => void }
     const { now: found } = await createKey(key, value, String(ttl ?? ""));
     const own = unanswered.filter((v) => v.key === now.key && fromText(joinLines(v)) === found?.value);
     const isAsWanted = found?.value === value && own.some((v) => v.ttl === now.ttl);
-    if (found && !isAsWanted) throw new Error(own.length > 0 ? t.madeEarlier : t.keyExists(count(found.created)));
+    if (found && !isAsWanted) throw new Error(own.length > 0 ? t.madeEarlier : t.keyExists(found.created));
     onClose();
     change({ k: key, tab: undefined });
   });

@@ -1,13 +1,16 @@
 // Is the cluster healthy? If not, what should I type?
 import { Crown } from "lucide-preact";
 import { useEffect } from "preact/hooks";
+import { useSteady } from "../aim.ts";
 import { num } from "../api.ts";
+import { fromText } from "../bytes.ts";
 import { here, leader, refreshCluster, report, trouble } from "../cluster.ts";
 import { count, percentOf, rate, seconds, size, span, utc } from "../format.ts";
 import { Swatch } from "../parts/chart.tsx";
 import { HealthIcon, healthOf } from "../parts/health.tsx";
 import { Scroll } from "../parts/scroll.tsx";
 import { Command, Load, Menu, Time } from "../parts/small.tsx";
+import { address } from "../route.ts";
 import { finding, happening } from "../texts/reports.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport, Finding, Happening, Member } from "../types.ts";
@@ -22,10 +25,11 @@ import { type Timelines, newest, noHour } from "./timelines.ts";
 
 export function Overview() {
   const r = report.value;
-  return <Load from={{ data: r, at: 0, refresh: refreshCluster }}>{(r) => <Report r={r} />}</Load>;
+  return <Load from={{ data: r, at: 0, refresh: refreshCluster }}>{(r) => <Report of={r} />}</Load>;
 }
 
-function Report({ r }: { r: ClusterReport }) {
+function Report({ of }: { of: ClusterReport }) {
+  const r = useSteady(of); // a new finding would move the members
   const members = r.members ?? [];
   useEffect(() => rememberJoining(members), [r]);
   const colors = colorsOf(members);
@@ -48,7 +52,7 @@ function Report({ r }: { r: ClusterReport }) {
         </h1>
         <p class="quiet" hidden={!!trouble.value}>
           {leader.value && `${t.leads(nameOf(leader.value))} · `}
-          {t.revision} {count(num(r.revision))} · {t.clusterVersion(r.version ?? "")}
+          {t.revision} {num(r.revision)} · {t.clusterVersion(r.version ?? "")}
           {r.reserves && ` · ${t.tolerates(r.reserves.failure_tolerance ?? 0)}`}
         </p>
       </header>
@@ -162,6 +166,16 @@ function grouped(findings: Finding[]): Finding[][] {
   return [...groups.values()];
 }
 
+/** Where leads to the page that can repair a service, a job or a queue. */
+function Where({ of: { where, values, commands } }: { of: Finding }) {
+  const kind = (["service", "job", "queue"] as const).find((kind) => where === `${kind} ${values?.name}`);
+  if (!kind || !values) return where;
+  const name = fromText(values.name);
+  // A name that the member has escaped or cut has no command.
+  const params = commands ? { service: { p: `${name}/` }, job: { p: name }, queue: { name } }[kind] : {};
+  return <a href={address(`${kind}s`, params)}>{`${t.programKinds[kind]} ${values.name}`}</a>;
+}
+
 function Findings({ of }: { of: Finding[] }) {
   const { advice } = finding(of[0]);
   const commands = new Set(of.flatMap((f) => f.commands ?? []));
@@ -170,7 +184,11 @@ function Findings({ of }: { of: Finding[] }) {
       {of.map((f) => (
         <p key={f.where}>
           {f.severe && <b aria-hidden="true">! </b>}
-          {f.where && f.where !== "cluster" && <strong>{f.where}: </strong>}
+          {f.where && f.where !== "cluster" && (
+            <strong>
+              <Where of={f} />:{" "}
+            </strong>
+          )}
           {finding(f).what}
         </p>
       ))}

@@ -150,7 +150,7 @@ function Shares({ page, now, order, wanted, sep }: SharesProps) {
       {whole > 0 ? (
         <Tiles entries={entries} order={order} over={over} />
       ) : (
-        <None below={[prefix]} unknown={order !== "size" && order !== "growth" && !!page.missing?.length}>
+        <None below={[prefix]} unknown={!isKnown(page, order)}>
           {t.nothingOf(t.orders[order])}
         </None>
       )}
@@ -169,6 +169,13 @@ function Shares({ page, now, order, wanted, sep }: SharesProps) {
       <Table entries={entries} order={order} over={over} sep={sep} />
     </>
   );
+}
+
+/** isKnown reports whether the members have measured the figure of an order. */
+function isKnown(page: TreePage, order: By): boolean {
+  if (order === "size") return true;
+  if (order === "growth") return !!page.sizes_since;
+  return !page.missing?.length && (order === "watchers" || !!page.rates_since);
 }
 
 /** open leads into a prefix, or to a key. */

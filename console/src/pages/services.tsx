@@ -220,7 +220,8 @@ function State({ of, service }: { of: Instance; service: Service }) {
     // It may have a record that this user cannot see.
     return mayReadAll(actions.recordsOf(service)) ? <span>{name}</span> : <span class="quiet">{t.notKnown}</span>;
   }
-  if (of.state === "healthy") return <span class="good">{name}</span>;
+  // After a crash, it counts as lost until it has passed some checks.
+  if (of.state === "healthy" && !of.lost) return <span class="good">{name}</span>;
   const why = whyOf(of);
   // The history of this key tells how the instance has ended.
   const key = (of.state === "vanished" ? actions.aliveKeyOf : actions.recordOf)(service, of);

@@ -11,6 +11,7 @@ import type { Tally } from "../jobs/tally.ts";
 import { useLoad } from "../load.ts";
 import { tell, tellError } from "../parts/dialog.tsx";
 import { Field, FormDialog, useForm } from "../parts/form.tsx";
+import { MayLack } from "../parts/none.tsx";
 import { type Action, Load } from "../parts/small.tsx";
 import { change, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
@@ -149,6 +150,7 @@ function Question({ kind, prefix }: { kind: Kind; prefix: Bytes }) {
               {t.keysAndBytes(count(keys), size(num(bytes)))}
               {watchers > 0 && ` · ${t.watchersFound(watchers)}`}
             </p>
+            <MayLack below={[prefix]} />
             <ul class="plain mono names">
               {rows.map((r) => (
                 <li key={r.key}>

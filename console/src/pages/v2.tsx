@@ -75,8 +75,8 @@ export function V2Keys({ path: bytes }: { path: Bytes }) {
             return (
               <>
                 <div class="facts">
-                  <span>{t.createdIndex(count(node.createdIndex ?? 0))}</span>
-                  <span>{t.modifiedIndex(count(node.modifiedIndex ?? 0))}</span>
+                  <span>{t.createdIndex(node.createdIndex ?? 0)}</span>
+                  <span>{t.modifiedIndex(node.modifiedIndex ?? 0)}</span>
                   {node.ttl && <span>TTL {node.ttl} s</span>}
                   <span class="grow" />
                   {editing.value && (
@@ -127,7 +127,7 @@ export function V2Keys({ path: bytes }: { path: Bytes }) {
                       </td>
                       <td class="mono cut">{n.dir ? "" : reveal((n.value ?? "").slice(0, 120))}</td>
                       <td class="n">{n.ttl ? `${n.ttl} s` : ""}</td>
-                      <td class="n">{count(n.modifiedIndex ?? 0)}</td>
+                      <td class="n">{n.modifiedIndex ?? 0}</td>
                       <td>
                         {editing.value && (
                           <button type="button" class="link" onClick={() => remove(n)}>

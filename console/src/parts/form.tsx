@@ -9,6 +9,7 @@ import { inPlainWords } from "../texts/refusals.ts";
 import { t } from "../texts/texts.ts";
 import { useTypedText } from "../unsaved.ts";
 import { Dialog, tell } from "./dialog.tsx";
+import { explain } from "./small.tsx";
 
 type Texts = Record<string, string>;
 
@@ -33,6 +34,7 @@ type Send<V> = (values: V, unanswered: V[]) => unknown;
 /** whyNotChanged explains the error of a request that changes something. */
 export function whyNotChanged(error: unknown): string {
   if (!(error instanceof CallError)) return (error as Error).message;
+  if (error.ofRead) return explain(error);
   if (error.unanswered) return t.answerLost(error.fromMember ? error.message : "");
   return error.denied ? t.denied : inPlainWords(error);
 }

@@ -29,5 +29,8 @@ export const None = ({ children, ...reach }: Reach & { children: ComponentChildr
   <div class="empty">{doubtOf(reach) || children}</div>
 );
 
+/** MayCountLess stands beside a count. */
+export const MayCountLess = (reach: Reach) => (isHidden(reach) ? <span class="quiet">{t.onlyReadable}</span> : null);
+
 /** MayLack stands above a list that has rows. */
 export const MayLack = (reach: Reach) => (isHidden(reach) ? <p class="quiet">{t.mayLack}</p> : null);

@@ -108,7 +108,7 @@ export const NoKeys = ({ prefix }: { prefix: Bytes }) =>
   ));
 
 interface LoadProps<T> {
-  from: Omit<Loaded<T>, "refresh"> & { refresh: () => void };
+  from: Omit<Loaded<T>, "refresh" | "follow"> & { refresh: () => void };
   children: (data: T) => ComponentChildren;
 }
 

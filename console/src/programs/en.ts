@@ -27,6 +27,8 @@ export const en = {
   waitsAt: (place: number) => `Waiter ${place}`,
   partOfLock: "You do not see all keys of this lock.",
   fencingToken: "Fencing token",
+  renewedFrom: (address: string) => `renewed from ${address}`,
+  onlyForRoot: "shown only to root",
   withoutLease: "no lease",
   noLocks: "No locks or elections were found.",
   toJobs: "See the last runs of jobs",

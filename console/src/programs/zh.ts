@@ -26,6 +26,8 @@ export const zh: typeof en = {
   waitsAt: (place) => `等待第 ${place} 位`,
   partOfLock: "你看不到这把锁的全部键。",
   fencingToken: "Fencing token",
+  renewedFrom: (address) => `续约来自 ${address}`,
+  onlyForRoot: "仅 root 可见",
   withoutLease: "无租约",
   noLocks: "没有找到锁或选主。",
   toJobs: "查看定时任务的上一次运行",

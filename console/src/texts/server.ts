@@ -1,8 +1,11 @@
 // Sentences that the server sends with a code and values: this is their Chinese. console_test.go compares the codes
 // with those of the server.
 
+import { inChinese } from "../programs/causes.ts";
+
 type Values = Record<string, string>;
 
+const causeOf = (v: Values) => inChinese(v.cause ?? "");
 const history = (v: Values) => (v.history ? `，其中 ${v.history} % 是历史版本` : "");
 const makeRoom = (v: Values) =>
   v.history
@@ -16,7 +19,7 @@ const freeMemory = (v: Values) =>
     : "请给该成员更多内存（--memory-limit 和容器的内存上限）并重启；或者删除键，再压缩历史。";
 
 const lossOf = (v: Values) =>
-  v.state === "vanished" ? "进程被杀死，或机器故障、失联" : v.cause || "程序崩溃后尚未恢复健康";
+  v.state === "vanished" ? "进程被杀死，或机器故障、失联" : causeOf(v) || "程序崩溃后尚未恢复健康";
 function haltOf(v: Values): [why: string, advice: string] {
   const where = `${v.machine} 上的 ${v.address}`;
   switch (v.reason) {
@@ -24,17 +27,17 @@ function haltOf(v: Values): [why: string, advice: string] {
       return ["集群已从备份恢复，所以每个实例都保留现有配置", "请重新写入配置；或者重试发布，直接采用现在的配置。"];
     case "keys_lost":
       return [
-        `集群丢失了配置，所以 ${where} 保留现有配置：${v.cause}`,
+        `集群丢失了配置，所以 ${where} 保留现有配置：${causeOf(v)}`,
         "请重新写入这些键；或者重试发布，确认它们是对的。",
       ];
     case "unreadable":
-      return [`无法读取发布状态：${v.cause}`, "请使用与实例相同的版本，或删除保存发布状态的键。"];
+      return [`无法读取发布状态：${causeOf(v)}`, "请使用与实例相同的版本，或删除保存发布状态的键。"];
     case "refused":
-      return [`${where} 拒绝了修订版本 ${v.revision} 的配置：${v.cause}`, "请修正配置，或撤销这次修改。"];
+      return [`${where} 拒绝了修订版本 ${v.revision} 的配置：${causeOf(v)}`, "请修正配置，或撤销这次修改。"];
   }
   const how = v.reason === "start_failed" ? "导致程序无法启动" : "失败";
   return [
-    `修订版本 ${v.revision} 的配置在 ${where} ${how}：${v.cause}`,
+    `修订版本 ${v.revision} 的配置在 ${where} ${how}：${causeOf(v)}`,
     "请修正配置，或撤销这次修改。如果原因不在配置，请重试发布。",
   ];
 }
@@ -128,7 +131,7 @@ export const findings: Record<string, (v: Values) => [what: string, advice: stri
   "job-failed": (v) => [
     v.result === "unknown"
       ? `定时任务 ${v.name} 没有结果：它于 ${v.started} 启动后，${v.machine} 上的执行者消失了`
-      : `定时任务 ${v.name} 失败：${v.result}。最近一次于 ${v.started} 在 ${v.machine} 上启动`,
+      : `定时任务 ${v.name} 失败：${inChinese(v.result ?? "")}。最近一次于 ${v.started} 在 ${v.machine} 上启动`,
     `下一次运行成功后，这条提示就会消失。${retire(v)}`,
   ],
   "job-overdue": (v) => [

@@ -133,6 +133,8 @@ export const zh: Texts = {
     unknown: "还没有收到全部应答，情况未知。",
   },
   mayLack: "你只能读取部分键，所以此页显示的可能不全。",
+  holding: "指针停在行上时，这些行不会刷新。",
+  onlyReadable: "只计你有权读取的键",
   nothingFound: "没有结果。",
 
   // 动作
@@ -242,6 +244,7 @@ export const zh: Texts = {
   joinStart: "在新机器上启动它，并加上你的 TLS、数据目录和集群密钥选项。",
   joinSecure: "如果集群由 cairn cluster new 创建，请改用下面的命令，它还会生成证书。",
   joinVotes: "同步完数据后参与投票。",
+  programKinds: { service: "服务", job: "定时任务", queue: "队列" },
   ofAllUsers: "（所有用户）",
   joinNameUnknown: (id) => `请把 ${id} 换成新成员的名称。`,
   joinRemoveYourself: (name) => `${name} 不会自行退出，需要你移除它。请以 root 身份开启编辑。`,
@@ -275,7 +278,7 @@ export const zh: Texts = {
   unchooseFolder: "操作只针对这个目录。点击后改为列表中的所有键。",
   noKeys: "还没有键。创建第一个键：",
   noKeyBegins: (p) => `没有以 ${p} 开头的键`,
-  showChosenKey: "打开的键在更靠后的位置，显示它",
+  earlierKeys: "显示前面的键",
   noSuchKey: "该键不存在。",
   link: "链接",
   copyLink: "复制当前视图的链接",

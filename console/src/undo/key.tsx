@@ -28,7 +28,7 @@ function tellOutcome(key: Bytes, done: Outcome, changed: () => void): void {
   } else if (done.error || done.missing) {
     tell(done.error ?? t.goneAgain("1"), undefined, true);
   } else if (done.written > 0) {
-    tell([t.restored(count(revision)), ...findings].join(" "), undoAction(key, revision, changed));
+    tell([t.restored(revision), ...findings].join(" "), undoAction(key, revision, changed));
   } else {
     const [left = "unchanged"] = Object.keys(done.left) as Reason[];
     const why = left === "unchanged" ? t.nothingDiffers : t.leftAlone(t.reasons[left]);
@@ -69,7 +69,7 @@ export function Restore({ key_, revision, until, onClose, onSaved }: RestoreProp
     </footer>
   );
   return (
-    <Dialog title={t.restoreRevision(count(revision))} wide changes onClose={onClose}>
+    <Dialog title={t.restoreRevision(revision)} wide changes onClose={onClose}>
       <Load from={preview}>{() => <BothValues step={step} />}</Load>
       {step?.left && <p class="warning">{t.leftAlone(t.reasons[step.left])}</p>}
       <NeedsPause command={preview.data?.command} />
@@ -116,7 +116,7 @@ export function BothValues({ step }: { step: Step | undefined }) {
   return (
     <>
       <div class="columns quiet">
-        <span>{step.now ? t.present(count(step.now.revision)) : t.keyIsDeleted}</span>
+        <span>{step.now ? t.present(step.now.revision) : t.keyIsDeleted}</span>
         <span>{step.old ? t.afterUndo : t.deletedByUndo}</span>
       </div>
       {step.object || format === "kubernetes" ? (

@@ -49,7 +49,7 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const [round, setRound] = useState(0);
   const [result, setResult] = useState<Applied>();
   const timeline = useLoad((signal) => timelineOf(prefix, depth, signal), [depth, round]);
-  useFollow(timeline.refresh, timelineEvery);
+  useFollow("timeline", timeline.follow, timelineEvery);
   const target = chosenTarget();
   const offered = timeline.data?.offered;
   const keysPrefix = timeline.data?.prefix ?? prefix;
@@ -93,7 +93,7 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
           {id ? (
             <Tabs tabs={tabs} now={rev ? "since" : "run"} label={t.whatToUndo} />
           ) : (
-            <h2>{rev ? t.changesAfter(count(Number(rev))) : t.preview}</h2>
+            <h2>{rev ? t.changesAfter(Number(rev)) : t.preview}</h2>
           )}
         </div>
         {result && <Result {...result} prefix={prefix} />}

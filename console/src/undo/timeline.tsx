@@ -77,14 +77,14 @@ function Row({ of: r, prefix, choose }: { of: Run } & Choice) {
     <div>
       <input
         type="checkbox"
-        aria-label={t.chooseToo(count(r.first))}
+        aria-label={t.chooseToo(r.first)}
         checked={chosen}
         onChange={() => choose(chosen ? without(id, r.revisions) : union([id, r.revisions]))}
       />
       <a class={colorOf(r)} {...link(r.revisions)} aria-current={chosen || undefined}>
         <b>{titleOf(r)}</b>
         <span class="quiet">
-          {r.time > 0 ? <Time ms={r.time} /> : `${t.revision} ${count(r.first)}`}
+          {r.time > 0 ? <Time ms={r.time} /> : `${t.revision} ${r.first}`}
           {user && ` · ${user}`}
           {command && ` · ${command}`}
         </span>
@@ -98,12 +98,12 @@ function Row({ of: r, prefix, choose }: { of: Run } & Choice) {
           <summary>{t.chooseRequest(count(r.requests))}</summary>
           {parts.map((p) => (
             <a key={p.revision} class={colorOf(p)} {...link(String(p.revision))}>
-              <span>{t.onlyRevision(count(p.revision))}</span>
+              <span>{t.onlyRevision(p.revision)}</span>
               <span class="quiet">{countsOf(p)}</span>
               <KeyName name={fromBase64(p.prefix)} plain />
             </a>
           ))}
-          {parts.length < r.requests && <p class="quiet">{t.olderParts(count(r.first))}</p>}
+          {parts.length < r.requests && <p class="quiet">{t.olderParts(r.first)}</p>}
         </details>
       )}
     </div>
@@ -124,11 +124,11 @@ export function Runs({ of, deeper, ...choice }: { of: Timeline; deeper: () => vo
   return (
     <>
       <div class="runs">
-        {of.runs.length === 0 && <Empty>{t.noChangesAfter(count(of.after))}</Empty>}
+        {of.runs.length === 0 && <Empty>{t.noChangesAfter(of.after)}</Empty>}
         {of.runs.map((r) => (
           <Row key={r.first} of={r} {...choice} />
         ))}
-        {of.runs.length > 0 && of.after > 1 && <p class="quiet">{t.searchedAfter(count(of.after))}</p>}
+        {of.runs.length > 0 && of.after > 1 && <p class="quiet">{t.searchedAfter(of.after)}</p>}
         {of.more && (
           <button type="button" class="link" onClick={deeper}>
             {t.older}
@@ -158,7 +158,7 @@ async function revisionAt(prefix: Bytes, time: number): Promise<[revision: numbe
     changed = true;
   });
   const warnings = [
-    changed && t.uncertainTime(count(earliest), count(latest)),
+    changed && t.uncertainTime(earliest, latest),
     skewSeconds >= 1 && t.clocksDiffer(span(skewSeconds)),
     found.doubt,
   ];
@@ -188,7 +188,7 @@ export function Moment({ prefix }: { prefix: Bytes }) {
         <button type="submit">{t.showMoment}</button>
       </div>
       {typeof typed === "number" && (
-        <a href={address("undo", { p: prefix, id: String(typed) })}>{t.onlyRevision(count(typed))}</a>
+        <a href={address("undo", { p: prefix, id: String(typed) })}>{t.onlyRevision(typed)}</a>
       )}
       {warning.text && warning.view === address("undo", route.value.params) && (
         <p class="warning" role="alert">

@@ -3,7 +3,6 @@ import { signal } from "@preact/signals";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { CallError } from "../api.ts";
 import { type Bytes, fromText, show, toText } from "../bytes.ts";
-import { count } from "../format.ts";
 import { type Key, putKey } from "../kv.ts";
 import { Dialog, tell } from "../parts/dialog.tsx";
 import { Form, Submit, scrollTo, useForm } from "../parts/form.tsx";
@@ -41,7 +40,7 @@ export function DraftGuard() {
 
 /** tellSaved offers to put the old value back, if the key has not changed since. */
 export function tellSaved(old: Key, revision: number, changed: () => void): void {
-  tell(t.saved(count(revision)), old.modified > 0 ? undoAction(old.key, revision, changed) : undefined);
+  tell(t.saved(revision), old.modified > 0 ? undoAction(old.key, revision, changed) : undefined);
   changed();
 }
 
@@ -114,14 +113,14 @@ export function Edit({ of, chosen, onClose, onSaved }: EditProps) {
   return (
     <Dialog title={t.editKey(show(of.key))} wide changes onClose={leave}>
       <div class="columns quiet">
-        <span>{seen.modified > 0 ? t.oldValue(count(seen.modified)) : t.noOldValue}</span>
+        <span>{seen.modified > 0 ? t.oldValue(seen.modified) : t.noOldValue}</span>
         <span>{t.yours}</span>
       </div>
       <Form of={form} footer={footer}>
         <ValueField of={form} before={before.text} formatOf={formatOf} colours={colours} autofocus />
         {faster && (
           <div class="warning bar" role="alert" ref={scrollTo}>
-            {faster.modified > 0 ? t.somebodyChanged(count(faster.modified)) : t.keyIsGone}{" "}
+            {faster.modified > 0 ? t.somebodyChanged(faster.modified) : t.keyIsGone}{" "}
             {faster.modified === 0 && seen.lease !== "0" && t.againWithoutLease}
             {toText(faster.value) !== undefined && (
               <button type="button" onClick={() => goOnFrom(faster)}>

@@ -47,7 +47,8 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
     [key_],
   );
   useEffect(() => void whole.refresh(), [found.data]);
-  useFollow(async () => (await newestRevision(key_)) === found.data?.versions?.[0]?.revision || found.refresh());
+  const isCurrent = async () => (await newestRevision(key_)) === found.data?.versions?.[0]?.revision;
+  useFollow("table", async (rows) => (await isCurrent()) || found.follow(rows));
   const older = () => {
     pages.current++;
     found.refresh();
@@ -92,13 +93,13 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
                         <td>
                           <input
                             type="checkbox"
-                            aria-label={t.mark(count(num(v.revision)))}
+                            aria-label={t.mark(num(v.revision))}
                             disabled={v.deleted}
                             checked={marked.includes(v.revision)}
                             onChange={() => mark(v)}
                           />
                         </td>
-                        <td class="n">{count(num(v.revision))}</td>
+                        <td class="n">{num(v.revision)}</td>
                         <td>
                           <Time ms={num(v.time)} />
                         </td>
@@ -139,9 +140,7 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
               )}
               <span class="quiet">
                 {num(page.compacted) > 0 &&
-                  (whole.data
-                    ? t.compactedBefore(count(num(page.compacted)))
-                    : (whole.error?.message ?? t.readingPast))}
+                  (whole.data ? t.compactedBefore(num(page.compacted)) : (whole.error?.message ?? t.readingPast))}
                 {revision > 0 && versions.length > 0 && !who && ` ${t.noAuditLog}`}
               </span>
             </p>
@@ -163,7 +162,7 @@ function TwoVersions({ old, now, onClose }: { old: Version; now: Version; onClos
   const [left, right] = [toText(a), toText(b)];
   const head = (v: Version) => (
     <span>
-      {t.revision} {count(num(v.revision))} · <Time ms={num(v.time)} /> {v.user}
+      {t.revision} {num(v.revision)} · <Time ms={num(v.time)} /> {v.user}
     </span>
   );
   return (

@@ -42,7 +42,7 @@ export function KeyPanel({ key_ }: { key_: Bytes }) {
       found.refresh();
     }, readEvery);
     return () => clearTimeout(timer);
-  }, [revision === asked]);
+  }, [revision === asked, asked]);
   const to = (tab?: string) => address("keys", { ...route.value.params, tab });
   const tabs = [
     { id: "value", name: t.value, to: to() },
@@ -151,9 +151,9 @@ function Value({ k, changed, close, edit }: ValueProps) {
     <>
       <div class="facts">
         <span>{t.keySize(size(k.key.length + k.value.length), size(k.key.length), size(k.value.length))}</span>
-        <span title={t.createdAt(count(k.created))}>{t.versions(k.version)}</span>
+        <span title={t.createdAt(k.created)}>{t.versions(k.version)}</span>
         <span>
-          {t.revision} {count(k.modified)}
+          {t.revision} {k.modified}
         </span>
         {k.lease !== "0" && <LeaseLink id={k.lease} />}
         <span class="grow" />

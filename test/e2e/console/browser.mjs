@@ -1,7 +1,9 @@
 // Helpers of the tests: a browser, pages that may have no errors, and calls of the members without the console.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdirSync, readFileSync } from "node:fs";
 import { Agent, request } from "node:https";
+import { createServer } from "node:net";
 import { json } from "node:stream/consumers";
 import { chromium } from "../../../console/node_modules/playwright-core/index.mjs";
 
@@ -91,6 +93,15 @@ export async function picture(page, name) {
   if (!dir) return;
   mkdirSync(dir, { recursive: true });
   await page.screenshot({ path: `${dir}/${name}.png` });
+}
+
+/** freeAddress returns HOST:PORT for a server of a test. */
+export async function freeAddress() {
+  const probe = createServer().listen(0, "127.0.0.1");
+  await once(probe, "listening");
+  const { port } = probe.address();
+  await once(probe.close(), "close");
+  return `127.0.0.1:${port}`;
 }
 
 export const base64 = (bytes) => Buffer.from(bytes).toString("base64");

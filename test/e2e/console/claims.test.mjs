@@ -1,13 +1,16 @@
 // The console claims only what it knows, and an action hits what the person has seen.
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
-import { base64, browser, call, confirm, editing, fill, get, noErrors, open, picture, pids, put, until } from "./browser.mjs";
+import { base64, browser, call, confirm, editing, fill, get, members, noErrors, open, picture, pids, put, send, until } from "./browser.mjs";
 
 const below = (prefix) => ({ key: base64(prefix), range_end: base64(`${prefix}\x7f`) });
 const auth = (path, body) => call(`v3/auth/${path}`, body);
 const visit = (page, hash) => page.evaluate((hash) => (location.hash = `#/${hash}`), hash);
 const sees = (page, text) => page.getByText(text).first().waitFor();
 const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
+const viewport = { width: 1280, height: 860 };
+const putRun = (job, started) =>
+  put(`${job}.last-run`, JSON.stringify({ version: 1, machine: "vm", started, ended: started, result: "ok", holder: `${job}/1` }));
 
 afterEach(noErrors);
 after(async () => {
@@ -32,11 +35,12 @@ test("a user with few rights is not told that there is nothing", async (t) => {
   const { token } = await auth("authenticate", { name: "few", password: "flint" });
   const before = `location.host && sessionStorage.setItem("cairn-token", "${token}")`;
   for (const [locale, text] of [["en-GB", "in the keys that you may read"], ["zh-CN", "在你有权读取的键中"]]) {
-    const page = await open("", { signedIn: false, before, locale });
+    const page = await open("", { signedIn: false, before, locale, viewport });
     for (const view of ["live/leases", "locks", `live/leases?id=${id}`, "services", "prefixes", "queues", "keys"]) {
       await visit(page, view);
       await page.locator(`main.${view.split("/")[0]} .empty`, { hasText: text }).waitFor();
     }
+    await page.locator(".summary", { hasText: /only those that you may read|只计你有权读取的键/ }).waitFor();
     await picture(page, `few-${locale}`);
   }
 });
@@ -117,11 +121,151 @@ test("the filter finds a service by the name that it has in its layout", async (
   await sees(page, "10.0.0.1:80");
 });
 
-test("the tree leads to a key beyond its loaded rows", async () => {
-  await fill(2000, (i) => [`claims/many/${1000 + i}`, ""]);
-  const page = await open("keys?p=claims/many/&k=claims/many/2999");
-  await page.getByRole("link", { name: "The open key is further down." }).click();
-  await page.getByRole("treeitem", { name: "2999" }).waitFor();
+test("the tree shows a hit of the search, wherever it is in its folder", async () => {
+  await fill(2000, (i) => [`claims/many/${1000 + i}${i === 1500 ? "/deep" : ""}`, ""]);
+  const page = await open("keys?p=claims/many/", { viewport });
+  const chosen = (name) => page.getByRole("treeitem", { name, selected: true }).waitFor();
+  for (const name of ["2900", "1700", "1005"]) {
+    await page.keyboard.press("Control+k");
+    await page.getByRole("searchbox", { name: "Search" }).fill(`claims/many/${name}`);
+    await page.getByRole("dialog").getByRole("link", { name }).click();
+    await chosen(name);
+  }
+  await visit(page, "keys?p=claims/&k=claims/many/2500/deep");
+  await chosen("deep");
+  await picture(page, "tree-far-down");
+  await page.getByRole("treeitem", { name: "Show the keys before these" }).click();
+  await page.getByTitle("claims/many/1000").waitFor();
+});
+
+test("a revision can be pasted into a command", async () => {
+  while (Number((await put("claims/revised", "")).header.revision) < 1000) {
+    await Promise.all(Array.from({ length: 50 }, () => put("claims/filler", "")));
+  }
+  const { mod_revision } = await get("claims/revised");
+  for (const locale of ["en-GB", "zh-CN"]) {
+    const page = await open("", { locale });
+    await page.locator(".head", { hasText: /(Revision|修订版本) \d{4,} ·/ }).waitFor();
+    for (const view of ["keys?k=claims/revised", "keys?k=claims/revised&tab=history", `undo?p=claims/revised&rev=${mod_revision}`]) {
+      await visit(page, view);
+      await page.locator("main").getByText(mod_revision).first().waitFor();
+    }
+  }
+});
+
+test("a read that fails before the question is no change that may have been made", async () => {
+  await putRun("claims/old", "2020-01-01T00:00:00Z");
+  const page = await open("jobs?p=claims/old");
+  await editing(page);
+  await page.route("**/v3/kv/range", (route) => route.abort(), { times: 1 });
+  await press(page, "Remove");
+  assert.equal(await page.locator(".note.bad").textContent(), "The member does not answer.");
+});
+
+test("Remove spares the record of a run that the row does not show", async () => {
+  await putRun("claims/again", "2020-01-01T00:00:00Z");
+  const page = await open("jobs?p=claims/again");
+  await editing(page);
+  await page.getByRole("button", { name: "Remove" }).hover();
+  await putRun("claims/again", "2020-01-02T00:00:00Z");
+  await press(page, "Remove");
+  await sees(page, "This job has started again, so its record stays.");
+  assert.ok(await get("claims/again.last-run"));
+});
+
+test("the page v2 says what it does not cover", async () => {
+  const v2 = async (method, path) => (await send(`${members[0]}/v2/keys/claims/${path}`, undefined, { method })).resume();
+  for (const key of ["hidden/_secret", "two/a", "two/below/b"]) await v2("PUT", `${key}?value=x`);
+  const page = await open("keys?v=2&p=/claims/hidden", { viewport });
+  await sees(page, "This directory lists no keys. The v2 API hides names that begin with _");
+  await page.keyboard.press("Control+k");
+  await sees(page, "The search covers only the keys of v3.");
+  await page.keyboard.press("Escape");
+  await visit(page, "keys?v=2&p=/claims");
+  await editing(page);
+  await page.locator("tr", { hasText: "two/" }).getByRole("button", { name: "Delete" }).click();
+  await sees(page, /That is 2 listed keys, and all whose names begin with _. Undo cannot bring back keys of v2./);
+  await picture(page, "v2-delete");
+  await press(page, "Cancel");
+  await visit(page, "audit");
+  await page.getByRole("link", { name: "/claims/two/a" }).click();
+  await sees(page, "created at index");
+  await v2("DELETE", "?recursive=true");
+});
+
+test("Enter belongs to an input method while it composes", async () => {
+  await put("claims/ni", "");
+  const page = await open("overview", { locale: "zh-CN" });
+  await page.locator("button.find").click();
+  await page.keyboard.type("claims/");
+  const input = await page.context().newCDPSession(page);
+  await input.send("Input.imeSetComposition", { text: "ni", selectionStart: 2, selectionEnd: 2 });
+  await page.locator(".hits a.active", { hasText: "claims/ni" }).waitFor();
+  await page.keyboard.press("Enter");
+  await input.send("Input.insertText", { text: "ni" });
+  assert.match(page.url(), /overview$/);
+  await page.keyboard.press("Enter");
+  await page.waitForURL(/k=claims\/ni$/);
+});
+
+test("figures and refusals come in the words of the user", async (t) => {
+  const limit = { kind: "prefix", name: base64("claims/limited/") };
+  await call("cairn/v1/limits/set", { ...limit, maxBytes: 50_000_000 });
+  t.after(() => call("cairn/v1/limits/remove", limit));
+  const page = await open("limits", { viewport });
+  await editing(page);
+  await press(page, "Actions for claims/limited/");
+  await press(page, "Edit");
+  assert.equal(await page.locator("[name=maxBytes]").inputValue(), "50MB");
+  await press(page, "Cancel");
+
+  await visit(page, "overview");
+  await page.getByRole("button", { name: "Add a member" }).press("Enter");
+  await page.getByRole("dialog").getByLabel("Name").fill("m7");
+  await page.getByLabel("Peer URL").fill("https://127.0.0.1");
+  await confirm(page, "Add a member");
+  await sees(page, "This is no peer URL.");
+  await picture(page, "bad-peer-url");
+
+  await put("claims/large", "");
+  const other = await open("keys?k=claims/large", { viewport });
+  await editing(other);
+  await other.locator(".panel").getByRole("button", { name: "Edit", exact: true }).click();
+  await other.getByRole("textbox", { name: "Value" }).last().fill("x".repeat(1_700_000));
+  await other.keyboard.press("Control+s");
+  await sees(other, "This is too large for one request.");
+});
+
+test("the choice of Text does not spare a JSON key its check", async () => {
+  await put("claims/app.json", "{}");
+  const page = await open("keys?k=claims/app.json", { viewport });
+  await editing(page);
+  await page.getByLabel("Show as").selectOption("text");
+  await page.locator(".panel").getByRole("button", { name: "Edit", exact: true }).click();
+  await page.getByRole("textbox", { name: "Value" }).last().fill('{"a":');
+  await page.keyboard.press("Control+s");
+  await page.getByRole("button", { name: "Save anyway" }).waitFor();
+});
+
+test("a watcher has one line, also in Chinese", async (t) => {
+  const watch = await send(`${members[0]}/v3/watch`, { create_request: below("claims/watched/") });
+  t.after(() => watch.destroy());
+  for (const view of ["live/watchers?p=claims/watched/", "keys?k=claims/watched/a&tab=watchers"]) {
+    await put("claims/watched/a", "");
+    const page = await open(view, { viewport, locale: "zh-CN" });
+    const state = page.locator("tbody td.word > span");
+    assert.ok((await state.boundingBox()).height < 30, view);
+    await picture(page, `watchers-zh-${view.slice(0, 4)}`);
+  }
+});
+
+test("Audit does not blame the console for asking who the user is", async () => {
+  const visitor = await open("", { signedIn: false });
+  await visitor.getByLabel("Password").waitFor();
+  const page = await open("audit", { viewport });
+  await page.locator("tr", { hasText: "refused before a sign-in" }).first().waitFor();
+  await picture(page, "audit-sign-in");
+  assert.deepEqual(await page.locator("tr .bad", { hasText: "user name is empty" }).allTextContents(), []);
 });
 
 test("a frozen member does not work, and a refusal is called one", async (t) => {

@@ -82,6 +82,10 @@ test("a member is added, and removed before it has started", async () => {
   await add(page, "m4", peer4);
   await page.getByRole("row", { name: /^m4 not started yet/ }).waitFor();
   assert.equal(await page.locator(".finding", { hasText: "member remove" }).count(), 0);
+  const second = await open("overview");
+  await second.locator(".joining code", { hasText: peer4 }).first().waitFor();
+  await second.getByText("Put the name of the new member in the place of").waitFor();
+  await picture(second, "member-second-browser");
   await choose(page, "m4", "Remove from the cluster");
   await confirm(page, "Remove m4");
   await are("m1 m2 m3");
@@ -113,6 +117,11 @@ test("a member is replaced, even if the user leaves the page in between", async 
   assert.match(elsewhere, /#\/overview\?id=\w+&name=m5&old=\w+$/, "the steps go along to another member");
   await page.keyboard.press("Escape");
   await start(page, "m5", client5);
+  await leave.waitFor();
+  await page.reload();
+  await page.getByText("m4 stays until you remove it. Switch editing on").waitFor();
+  await picture(page, "member-last-step");
+  await editing(page);
   await leave.press("Enter");
   await confirm(page, "Remove m4");
   await are("m1 m2 m3 m5");

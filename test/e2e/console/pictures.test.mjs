@@ -12,7 +12,7 @@ after(() => {
   return browser.close();
 });
 
-const views = { overview: "overview", keys: "keys?p=app/&k=app/checkout/config", prefixes: "prefixes?span=1m" };
+const views = { overview: "overview", keys: "keys?p=app/&k=app/checkout/config", prefixes: "prefixes?by=growth&span=1m" };
 
 const pause = (ms) => new Promise((r) => setTimeout(r, ms));
 

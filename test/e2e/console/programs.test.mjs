@@ -3,10 +3,9 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { hostname } from "node:os";
 import { after, afterEach, test } from "node:test";
-import { base64, browser, call, confirm, editing, fill, members, noErrors, open, picture, put, until } from "./browser.mjs";
+import { base64, browser, call, confirm, editing, fill, freeAddress, members, noErrors, open, picture, put, until } from "./browser.mjs";
 
 const binary = process.env.SERVER.split(" ")[0];
 const options = ["--endpoints", members[0], "--cacert", `${process.env.FILES}/ca.pem`, "--user", "root:stone"];
@@ -57,12 +56,9 @@ async function looksRight(name, hash, english, chinese) {
 
 /** instance runs a server that exits if its settings have BAD. */
 async function instance(service, flags = "") {
-  const probe = createServer().listen(0, "127.0.0.1");
-  await once(probe, "listening");
-  const { port } = probe.address();
-  await once(probe.close(), "close");
+  const address = await freeAddress();
+  const port = address.split(":")[1];
   const program = `process.env.BAD ? process.exit(7) : net.createServer((c) => c.destroy()).listen(${port}, "127.0.0.1")`;
-  const address = `127.0.0.1:${port}`;
   const words = `run --service ${service} --addr ${address} --shutdown-delay 0s ${flags}`.trim();
   return { address, child: start(words, "--", process.execPath, "-e", program) };
 }
@@ -116,7 +112,7 @@ test("instances that serve, were stopped or were killed, a mark without one, and
   await page.getByText("The rollout has halted").waitFor({ state: "detached" });
 
   await put("pg/settings/path", "/nowhere");
-  await looksRight("services-refused", "services?p=pg/shop/", [/has refused the settings of revision/], [/拒绝了修订版本/]);
+  await looksRight("services-refused", "services?p=pg/shop/", [/has refused the settings of revision/], [/拒绝了修订版本.*键 "pg\/settings\/path" 会设置 PATH，而这个变量决定进程/]);
   for (const { child } of all) child.kill("SIGTERM");
 });
 
@@ -148,6 +144,11 @@ test("jobs that succeed, fail, are overdue or hang", async () => {
   await row(page, "pg/tick").waitFor({ state: "detached" });
   await page.goBack();
   await row(page, new RegExp(`pg/stuckHolder.*${hostname()}`)).waitFor();
+  start("lock pg/plain", "--", "sleep", "300");
+  await looksRight("locks", "locks?p=pg/", [/pg\/plainHolder.*rootrenewed from 127.0.0.1:\d+/], [/pg\/plain.*续约来自 127/]);
+  await page.evaluate(() => (location.hash = "#/locks?p=pg/stuck/"));
+  await row(page, "pg/plain").waitFor({ state: "detached" });
+  await row(page, hostname()).waitFor();
 });
 
 /** keysOf returns the keys of a queue without its name and without times. */
@@ -213,6 +214,11 @@ test("the tasks of a queue, and a retry that somebody else has made", async () =
   const id = await row(page, "exit status 4").getByRole("link").textContent();
   await page.getByRole("button", { name: "Retry 3 tasks" }).click();
   assert.equal(cairn("queue retry pg/mails", id).status, 0);
+  let sent = 0;
+  await page.route("**/ui/queue/retry", async (route) => {
+    if (++sent === 3) await told(page, "Retrying: 2 of 3");
+    await route.continue();
+  });
   await confirm(page, "Retry");
   await told(page, "Put back 2 tasks. Not set aside any more: 1 task.");
 
@@ -245,6 +251,15 @@ test("a reader is offered no change, and learns what it cannot see", async (t) =
     await page.evaluate((hash) => (location.hash = `#/${hash}`), hash);
     await page.getByText(text).waitFor();
   }
+});
+
+test("an instance that counts as lost is not green", async () => {
+  const page = await open("keys");
+  const instances = [{ address: "10.0.0.1:80", state: "healthy", listed: true, lost: true, reason: "crashed" }];
+  const report = JSON.stringify({ services: [{ name: "web", instances, listed: 1, lost: 1 }], problems: [{ name: "web" }] });
+  await page.route("**/inspect/services", (route) => route.fulfill({ json: { report } }));
+  await page.getByRole("link", { name: "Services", exact: true }).click();
+  await row(page, "10.0.0.1:80Healthy · Lostthe program has crashed").waitFor();
 });
 
 test("what the member does not know never looks empty", async () => {

@@ -25,7 +25,7 @@ CLUSTER_TLS=1 days=365
 
 # Some tests mostly wait for members, and others keep the browser busy. So two clusters run side by side.
 if [ -z "${TESTS:-}" ]; then
-	printf '%s\n' "members looks subtree users locks settings undo objects lists programs claims failure" "pages console sessions forms mistakes typed dump jobs" |
+	printf '%s\n' "members looks subtree users locks settings undo objects lists programs claims failure" "pages console sessions forms mistakes typed dump jobs pointer halts" |
 		CAIRN_BIN=$binary xargs -P 2 -I {} env TESTS={} ./run.sh
 	exit
 fi

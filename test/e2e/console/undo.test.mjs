@@ -152,7 +152,7 @@ test("a time between two close writes gives the first one, or a warning", async 
   await put("close/k", "bad");
   const page = await open("undo?p=close/", { timezoneId: "UTC" });
   await choose(page, time);
-  const exact = page.getByText(`All changes after revision ${Number(header.revision).toLocaleString("en-GB")}`);
+  const exact = page.getByText(`All changes after revision ${header.revision}`);
   await page.getByText("Keys changed very close to this time.").or(exact).first().waitFor();
   await page.clock.setFixedTime(Date.now() + 600_000);
   await choose(page, time);
@@ -205,7 +205,7 @@ test("one revision of a loop of deletions can be undone", async () => {
   await fill(14, (i) => [`loop/${i}`, "good"]);
   const revisions = [];
   for (let i = 0; i < 14; i++) revisions.push(Number(await commit(deletionOf(`loop/${i}`))));
-  const only = (i) => page.getByRole("link", { name: `Only revision ${revisions[i].toLocaleString("en-GB")}` });
+  const only = (i) => page.getByRole("link", { name: `Only revision ${revisions[i]}` });
   // A member would part the loop at a pause. TestTheRowOfALoop has the form of this row.
   const deleted = (keys) => ({ added: 0, changed: 0, deleted: keys });
   const parts = revisions.map((revision, i) => ({ ...deleted(1), revision, prefix: base64(`loop/${i}`) }));
@@ -235,7 +235,7 @@ test("the puts of a script are one row each, and a person chooses several", asyn
   for (let i = 0; i < 4; i++) revisions.push(Number(await commit(putOf(`script/${i}`, "bad"))));
   const page = await open("undo?p=script/");
   await editing(page);
-  const box = (i) => page.getByLabel(`Undo the change from revision ${revisions[i].toLocaleString("en-GB")}`);
+  const box = (i) => page.getByLabel(`Undo the change from revision ${revisions[i]}`);
   await page.getByText("1 key to reset.").waitFor();
   await box(3).click();
   await page.getByText("Choose a change on the timeline").waitFor();
@@ -430,7 +430,7 @@ test("the local history has what a compaction has removed", async () => {
   await row(history, "deleted").getByText("root").waitFor();
 
   const without = await open("undo?p=past/");
-  await without.getByText(new RegExp(`Undo reaches back to .*revision ${Number(revision).toLocaleString("en-GB")}`)).waitFor();
+  await without.getByText(new RegExp(`Undo reaches back to .*revision ${revision}`)).waitFor();
   await choose(without, "rev:2");
   await without.getByText("undo does not reach back that far").waitFor();
   await picture(without, "undo-compacted");
