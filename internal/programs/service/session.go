@@ -1,10 +1,12 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"iter"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
 	"github.com/cairn-kv/cairn/internal/programs/source"
 	"github.com/cairn-kv/cairn/internal/wire/retry"
@@ -24,6 +26,18 @@ func (d *driver) beginSession() {
 	if d.records != nil {
 		d.records.lease = client.NoLease // the list of the records shows whether it still has one
 		d.workers.Go(func() { d.records.follow(session) })
+		d.workers.Go(func() { d.watchMark(session) })
+	}
+}
+
+// watchMark shows the members that a mark would drain this instance, also while it is not listed.
+// They offer no drain without that: the callers of other layouts would take a mark for an instance.
+func (d *driver) watchMark(session context.Context) {
+	if cmp.Or(d.Listing.Layout, keylayout.Endpoints) != keylayout.Endpoints {
+		return
+	}
+	mark := d.entry.Service() + "/" + d.entry.Addr() + keylayout.DrainSuffix
+	for range d.client.Watch(session, mark) { // the registration reads the mark by itself
 	}
 }
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { rmSync, writeFileSync } from "node:fs";
 import { after, afterEach, test } from "node:test";
 import { browser, confirm, editing, freeAddress, noErrors, open, picture, until } from "./browser.mjs";
 
@@ -56,6 +57,24 @@ afterEach(noErrors);
 after(() => {
   for (const child of started) child.kill("SIGKILL");
   return browser.close();
+});
+
+test("an unhealthy instance can be drained", async () => {
+  const address = await instance("sick", "");
+  const page = await view("services?p=sick/");
+  await editing(page);
+  await row(page, `${address}Healthy`).waitFor();
+  writeFileSync(`${dir}/sick.sick`, "");
+  const drain = row(page, "Unhealthy · Lost").getByRole("button", { name: "Drain" });
+  await drain.waitFor();
+  await picture(page, "halt-unhealthy");
+  await drain.click();
+  assert.doesNotMatch(await page.getByRole("dialog").textContent(), /only instance/, "it has no calls to lose");
+  await confirm(page, "Drain");
+  await row(page, "Marked as drained").getByRole("button", { name: "Restore" }).waitFor();
+  assert.equal(await page.getByText("instance lost").count(), 0);
+  rmSync(`${dir}/sick.sick`);
+  await row(page, `${address}Drained`).waitFor();
 });
 
 test("a start that fails leads to its change, and the undo ends the halt", async () => {
