@@ -242,7 +242,7 @@ test("the choice of Text does not spare a JSON key its check", async () => {
   await editing(page);
   await page.getByLabel("Show as").selectOption("text");
   await page.locator(".panel").getByRole("button", { name: "Edit", exact: true }).click();
-  await page.getByRole("textbox", { name: "Value" }).last().fill('{"a":');
+  await page.getByRole("textbox", { name: "Value" }).last().press(",");
   await page.keyboard.press("Control+s");
   await page.getByRole("button", { name: "Save anyway" }).waitFor();
 });
