@@ -112,7 +112,7 @@ const Done = () => <span class="quiet">✓ {t.done}</span>;
 export function Joining({ r }: { r: ClusterReport }) {
   const params = joining();
   const members = r.members ?? [];
-  const fresh = members.find((m) => m.id === params.id) ?? members.find((m) => !m.name && r.root);
+  const fresh = members.find((m) => m.id === params.id) ?? members.find((m) => !m.name && m.learner && r.root);
   if (!fresh) return null;
   // The cluster learns the name at the start. Until then, only the browser that has added the member knows it.
   const own = fresh.id === params.id ? params : {};

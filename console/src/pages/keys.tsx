@@ -271,8 +271,11 @@ function Summary({ keys, bytes, prefix, loaded, folder, onWhole }: SummaryProps)
   const actions = folder ? subtreeActions(folder.name, num(folder.keys)) : subtreeActions(prefix, keys);
   return (
     <p class="summary" style={{ minHeight: `${rowHeight}px` }}>
-      {loaded && <span class="total">{t.keysAndBytes(count(keys), size(bytes))}</span>}
-      {loaded && <MayCountLess below={[prefix]} />}
+      {loaded && (
+        <span class="total">
+          {t.keysAndBytes(count(keys), size(bytes))} <MayCountLess below={[prefix]} />
+        </span>
+      )}
       {folder && (
         <button type="button" class="plain chosen-folder" title={t.unchooseFolder} onClick={onWhole}>
           <span class="key">{show(folder.name)}</span> ✕

@@ -30,7 +30,7 @@ export const None = ({ children, ...reach }: Reach & { children: ComponentChildr
 );
 
 /** MayCountLess stands beside a count. */
-export const MayCountLess = (reach: Reach) => (isHidden(reach) ? <span class="quiet">{t.onlyReadable}</span> : null);
+export const MayCountLess = (reach: Reach) => (isHidden(reach) ? <span class="quiet">· {t.onlyReadable}</span> : null);
 
 /** MayLack stands above a list that has rows. */
 export const MayLack = (reach: Reach) => (isHidden(reach) ? <p class="quiet">{t.mayLack}</p> : null);

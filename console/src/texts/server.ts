@@ -201,7 +201,7 @@ export const findings: Record<string, (v: Values) => [what: string, advice: stri
   ],
   "open-peer-port": (v) => [
     `成员间端口没有保护：${v.risk}`,
-    "没有成员运行 etcd 或旧版本时，端口会自动关闭。有 etcd 成员时请使用 peer 证书，否则给所有成员配置相同的 --cluster-secret-file。",
+    "没有成员运行 etcd 时，端口会自动关闭。有 etcd 成员时请使用 peer 证书，否则给所有成员配置相同的 --cluster-secret-file。",
   ],
   "other-cluster": (v) => [`与 ${v.peer} 属于不同的集群`, "请替换错误的成员：见报错手册中的 cluster ID mismatch。"],
   "outgrown-list": () => [
