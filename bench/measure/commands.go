@@ -15,9 +15,11 @@ import (
 // timedCommand is a command for applications, beside the nearest work with etcd or without a store.
 // Its lines are for sh, which has the programs in $CAIRN, $CLIENT and $ETCDCTL.
 type timedCommand struct {
-	work, own, other string
-	prints           string  // a part of the output of own, which shows that it has done its work
-	goal             float64 // times the other; 0 for none
+	work   string
+	own    string
+	other  string
+	prints string  // a part of the output of own, which shows that it has done its work
+	goal   float64 // times the other; 0 for none
 }
 
 // commandScenes time the commands at a usual size, and at ten times that.

@@ -24,7 +24,12 @@ const (
 )
 
 // authorsStore has the number of each thing that the commands for applications read.
-type authorsStore struct{ files, instances, secrets, keys int }
+type authorsStore struct {
+	files     int
+	instances int
+	secrets   int
+	keys      int
+}
 
 // fill gives a server the keys, and its folder the files.
 func (a authorsStore) fill(ctx context.Context, s *subject) error {
