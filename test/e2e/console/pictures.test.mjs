@@ -14,6 +14,8 @@ after(() => {
 
 const views = { overview: "overview", keys: "keys?p=app/&k=app/checkout/config", prefixes: "prefixes?by=growth&span=1m" };
 
+const growing = ["registry/pods/shop/job-", "sessions/", "uploads/thumbnails/"];
+
 const pause = (ms) => new Promise((r) => setTimeout(r, ms));
 
 /** clients sends requests to a member, in waves. */
@@ -25,7 +27,7 @@ async function clients(member, m, signal) {
     await Promise.allSettled([
       ...some(3 * wave(17), "v3/kv/put", { key, value: base64("l".repeat(300)) }),
       ...some(8 * wave(29), "v3/kv/range", { key }),
-      put(`registry/pods/shop/job-${m}-${n}`, "p".repeat(150)), // a new key, so that the page Prefixes shows growth
+      put(`${growing[m]}${n}`, "p".repeat(600 / (1 + m))), // a new key, so that the page Prefixes shows growth
       pause(500),
     ]);
   }
