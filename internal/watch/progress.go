@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-func (s *Stream) tickIfDue(ticker *time.Ticker) error {
-	select {
-	case <-ticker.C:
-		return s.tick()
-	default:
+func (s *Stream) tickIfDue(ticker *time.Timer) error {
+	if !s.tickDue.Load() {
 		return nil
 	}
+	s.tickDue.Store(false)
+	ticker.Reset(s.cfg.ProgressInterval)
+	return s.tick()
 }
 
 // tick sends progress to the watchers that asked for it and have had no response since the last

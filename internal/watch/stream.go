@@ -72,6 +72,7 @@ type Stream struct {
 	largeResponse int
 	reserving     atomic.Int32 // calls of reserve
 	sentEvents    atomic.Int64
+	tickDue       atomic.Bool // the interval of periodic progress has passed
 
 	// Guarded by the hub's mutex.
 	queue   []entry
@@ -177,22 +178,18 @@ func (s *Stream) Run(ctx context.Context) error {
 	s.ctx = ctx
 	defer s.close()
 	defer s.setCatchingUp(false)
-	ticker := time.NewTicker(s.cfg.ProgressInterval)
+	// All reasons to go on use one channel: a select costs an event more than its encoding does.
+	defer context.AfterFunc(ctx, s.signal)()
+	ticker := time.AfterFunc(s.cfg.ProgressInterval, func() {
+		s.tickDue.Store(true)
+		s.signal()
+	})
 	defer ticker.Stop()
 	var last time.Time
 	more := false
 	for {
 		if !more || s.allAwaitMemory() {
-			select {
-			case <-ctx.Done():
-				return ctx.Err()
-			case <-ticker.C:
-				if err := s.tick(); err != nil {
-					return err
-				}
-				continue
-			case <-s.wake:
-			}
+			<-s.wake
 			// A stream with many responses in each round waits a moment, so that the next round
 			// handles more events at once.
 			pace := min(time.Duration(s.responses)*paceResponse, maxPace)
@@ -203,13 +200,14 @@ func (s *Stream) Run(ctx context.Context) error {
 				case <-time.After(wait):
 				}
 			}
-		} else if err := ctx.Err(); err != nil {
-			return err
 		} else {
 			runtime.Gosched() // for writers, and for the streams that need the same page of history
-			if err := s.tickIfDue(ticker); err != nil {
-				return err
-			}
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := s.tickIfDue(ticker); err != nil {
+			return err
 		}
 		last = time.Now()
 		s.responses = 0
