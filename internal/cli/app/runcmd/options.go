@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,6 +38,7 @@ type options struct {
 	watch       bool
 	stopTimeout time.Duration
 	environ     []string // that the program inherits
+	examined    atomic.Pointer[examined]
 
 	service       string
 	addr          string

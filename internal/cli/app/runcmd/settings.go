@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/frame"
 	"github.com/cairn-kv/cairn/internal/programs/keylayout"
 	"github.com/cairn-kv/cairn/internal/programs/rollout"
+	"github.com/cairn-kv/cairn/internal/programs/roster"
 	"github.com/cairn-kv/cairn/internal/programs/source"
 )
 
@@ -56,12 +57,20 @@ func (o *options) examine(s *rollout.Settings) (effect string, refusal error) {
 	if err != nil {
 		return "", err
 	}
+	o.examined.Store(&examined{s.Stamp, variables})
 	sum := sha256.New()
 	sum.Write([]byte(strings.Join(variables, "\x00")))
 	if err := o.examineFiles(s, sum); err != nil {
 		return "", err
 	}
 	return string(sum.Sum(nil)), supervise.CheckSize(o.program, o.environWith(variables))
+}
+
+// examined has the variables of the settings that examine has seen last. A start mostly follows at
+// once, and then need not decrypt each secret again.
+type examined struct {
+	stamp     *roster.Stamp
+	variables []string
 }
 
 // emptyPrefixError is a prefix that has no key.
@@ -112,6 +121,9 @@ func (o *options) variablesOf(s *rollout.Settings) (_ []string, err error) {
 func (o *options) environOf(s *rollout.Settings) []string {
 	if s == nil {
 		return o.environWith(nil)
+	}
+	if last := o.examined.Swap(nil); last != nil && last.stamp == s.Stamp {
+		return o.environWith(last.variables)
 	}
 	variables, _ := o.variablesOf(s)
 	return o.environWith(variables)
