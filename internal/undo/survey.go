@@ -70,7 +70,7 @@ func (p *Plan) survey(ctx context.Context, withOrigins bool) *survey {
 	own := Range{Prefix: p.choice.Prefix, Exact: p.choice.Exact}
 	for _, r := range readableRanges(p.Readable) {
 		isOwn := !r.Exact && !own.Exact && r.Prefix == own.Prefix
-		if !isOwn {
+		if !isOwn && !s.isQuietBeside(ctx, p.WideSource, r) {
 			s.read(ctx, p.WideSource, r)
 		}
 	}
@@ -78,6 +78,20 @@ func (p *Plan) survey(ctx context.Context, withOrigins bool) *survey {
 		s.read(ctx, p.WideSource, own)
 	}
 	return s
+}
+
+// quietSource is a Source that can look beside a prefix without a read of the prefix itself.
+type quietSource interface {
+	// IsQuietBeside is true only if it is known that no key below the prefix outer, except for
+	// those below inner, has changed from the moment until the revision last.
+	IsQuietBeside(ctx context.Context, outer, inner string, last int64) bool
+}
+
+// isQuietBeside saves the second read of a large change that has touched nothing else.
+func (s *survey) isQuietBeside(ctx context.Context, source Source, r Range) bool {
+	quiet, canTell := source.(quietSource)
+	return canTell && !r.Exact && !s.inside.Exact && strings.HasPrefix(s.inside.Prefix, r.Prefix) &&
+		quiet.IsQuietBeside(ctx, r.Prefix, s.inside.Prefix, s.covered.Last())
 }
 
 func (s *survey) read(ctx context.Context, source Source, r Range) {

@@ -63,6 +63,10 @@ func (s source) Changes(
 		func(c past.Change) error { return each(c.ForPlanner()) })
 }
 
+func (s source) IsQuietBeside(ctx context.Context, outer, inner string, last int64) bool {
+	return s.moment.IsQuietBeside(ctx, s.client, outer, inner, last)
+}
+
 // Restarted looks at the watches of the API servers, which no process outlives. Their Leases prove
 // nothing: a new process leaves the old holder in them.
 func (s source) Restarted(ctx context.Context, root kube.Root) bool {
