@@ -237,15 +237,6 @@ func (c *Client) Close() error {
 	return errors.Join(errs...)
 }
 
-// own starts a goroutine that ends with the context of the client, unless that has ended.
-func (c *Client) own(f func()) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.ctx.Err() == nil {
-		c.owned.Go(f)
-	}
-}
-
 // Ctx is cancelled by Close.
 func (c *Client) Ctx() context.Context { return c.ctx }
 

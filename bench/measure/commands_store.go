@@ -38,6 +38,7 @@ func (a authorsStore) fill(ctx context.Context, s *subject) error {
 		return err
 	}
 	defer func() { _ = c.Close() }()
+	//lint:ignore SA1019 most users have such keys, from an age-keygen before version 1.4
 	identity, err := encryption.GenerateX25519Identity()
 	if err != nil {
 		return err

@@ -87,6 +87,7 @@ func (s *script) settings() {
 		names("the expanded file "+file, "cairn apply "+file+" env/ --expand --yes", "")
 	}
 
+	//lint:ignore SA1019 each release reads such keys
 	identity := must(age.GenerateX25519Identity())(s.t)
 	s.do("echo " + identity.String() + " >identity")
 	secret := must(os.Create(filepath.Join(s.dir, "secret")))(s.t)
