@@ -19,6 +19,9 @@ import (
 // drainPoll is rare enough to take no processor from the workers.
 const drainPoll = 20 * time.Millisecond
 
+// marksOfQueue is the number of keys that an empty queue keeps.
+const marksOfQueue = 1
+
 // workerScene measures the commands that start a short program. etcd has no workers, so xargs runs
 // in its column.
 func workerScene(p *Plan) *scene {
@@ -100,7 +103,7 @@ func runQueueWorkers(ctx context.Context, s *subject, tasks, workers int) (time.
 	for {
 		// This also counts a task that is set aside, so only successes end the loop.
 		left, err := c.Get(ctx, q.Name, client.WithPrefix(), client.WithCountOnly())
-		if err != nil || left.Count == 0 {
+		if err != nil || left.Count <= marksOfQueue {
 			return time.Since(begin), err
 		}
 		time.Sleep(drainPoll)
