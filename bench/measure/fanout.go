@@ -12,8 +12,9 @@ import (
 // a program whose parts have their own streams.
 const watchersOnConn = 20
 
+// fanOutScene starts a new member for each round, so that none still ends the streams of the last.
 func fanOutScene(p *Plan) *scene {
-	return &scene{rows: []row{{measure: oneChangeAtATime,
+	return &scene{members: 1, rows: []row{{measure: oneChangeAtATime,
 		work: fmt.Sprintf("one change for %d watch streams on %d connections", p.Watchers,
 			p.Watchers/watchersOnConn),
 		targets: targets{times(report.CPUPerOp, 0.6)}}}}
