@@ -16,11 +16,19 @@ import (
 
 func TestComparisonsBesideThePreviousReleaseAccuseOnlyTheDamagedMember(t *testing.T) {
 	t.Parallel()
-	g := process.NewGroup(t, 3, "--compact-hash-check-time", "1s", "--corrupt-check-time", "1s")
+	g := &process.Group{T: t}
+	for _, name := range []string{"a", "b", "c"} { // a new cluster of today has no way back
+		m := process.NewMember(t, name, "--compact-hash-check-time", "1s",
+			"--corrupt-check-time", "1s")
+		m.Program, g.Members = previousRelease(t), append(g.Members, m)
+	}
+	g.Start()
+	for _, m := range g.Members[1:] {
+		m.Stop()
+		m.Program = ""
+		m.Start()
+	}
 	old, odd := g.Members[0], g.Members[1]
-	old.Stop()
-	old.Program = previousRelease(t)
-	old.Start()
 	c := g.Connect(old)
 	alarms := func() (ids []uint64) {
 		list, err := c.AlarmList(testtime.Context(t))

@@ -32,12 +32,13 @@ func TestThePreviousReleaseComesBackAfterARaise(t *testing.T) {
 	a, b := g.Members[0], g.Members[1]
 	for _, m := range g.Members {
 		require.NoError(t, os.RemoveAll(m.Dir))
-		run(t, process.Binary, "restore", backup, "--data-dir", m.Dir, "--name", m.Name,
+		m.Program = previous // a cluster that today's release restores has no way back
+		run(t, previous, "restore", backup, "--data-dir", m.Dir, "--name", m.Name,
 			"--initial-cluster", g.Initial(), "--initial-advertise-peer-urls", m.PeerURL())
 	}
 	g.Start()
 	grows(a, 0)
-	for _, program := range []string{previous, ""} {
+	for _, program := range []string{"", previous, ""} {
 		for _, m := range g.Members {
 			m.Stop()
 			m.Program = program

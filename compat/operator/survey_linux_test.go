@@ -21,7 +21,6 @@ func TestAStoredRemovalKeepsTheRollback(t *testing.T) {
 	survivor.Program = previous
 	g := &process.Group{T: t, Members: []*process.Member{survivor, removed}}
 	g.Start()
-	betweenElections(t, 0, "upgrade", "finish", "--endpoints", removed.URL())
 	run(t, process.Binary, "put", "k", "kept", "--endpoints", removed.URL())
 	removed.Stop()
 	until(t, "the recovery", func(context.Context) error {
