@@ -215,6 +215,8 @@ func registerAtURL(ctx context.Context, l *life, n int) error {
 func putHeartbeatAtURL(ctx context.Context, l *life, n int) error {
 	url := l.urls[n%2] + "/kv/alive"
 	switch n % 6 {
+	case 1: // a deletion leaves its lease for an undo, until the lease expires
+		return l.request(ctx, http.MethodPut, url+"?ttl=1m")
 	case 2:
 		return l.request(ctx, http.MethodDelete, url)
 	case 5:
