@@ -167,6 +167,11 @@ func Connect(ctx context.Context, endpoints ...string) (*Client, error) {
 	return client.Connect(ctx, endpoints...)
 }
 
+// ConnectFromEnv calls client.ConnectFromEnv.
+func ConnectFromEnv(ctx context.Context) (*Client, error) {
+	return client.ConnectFromEnv(ctx)
+}
+
 // ContextError calls client.ContextError.
 func ContextError(ctx context.Context, err error) error {
 	return client.ContextError(ctx, err)
