@@ -26,8 +26,8 @@ var smallProgram = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	path := filepath.Join(root, "bin", "bench", "cairn-client")
-	build := exec.Command("go", "build", "-trimpath", "-tags", "grpcnotrace", "-ldflags", "-s -w",
-		"-o", path, "./cmd/cairn-client")
+	build := exec.Command("go", "build", "-trimpath", "-tags", "grpcnotrace,nethttpomithttp2",
+		"-ldflags", "-s -w", "-o", path, "./cmd/cairn-client")
 	build.Dir, build.Env, build.Stderr = root, append(os.Environ(), "CGO_ENABLED=0"), os.Stderr
 	return path, build.Run()
 })

@@ -197,8 +197,10 @@ func (r *release) build(t target) (string, error) {
 	link := "-s -w -buildid=" + stamp + "Commit=" + r.commit + stamp + "Date=" +
 		r.time.Format(time.DateOnly)
 	// The go command would write the state of the clone into the program.
-	// Only a member serves gRPC's page of traces.
-	for path, tags := range map[string]string{program: "", clientBeside(program): "grpcnotrace"} {
+	// Only a member serves gRPC's page of traces. The client's checks of health use HTTP/1, and
+	// gRPC has its own HTTP/2.
+	const clientTags = "grpcnotrace,nethttpomithttp2"
+	for path, tags := range map[string]string{program: "", clientBeside(program): clientTags} {
 		c := t.goCommand("build", "-trimpath", "-buildvcs=false", "-tags", tags, "-ldflags", link,
 			"-o", path, "./cmd/"+filepath.Base(path))
 		if err := c.Run(); err != nil {

@@ -3,7 +3,6 @@ package bulk
 import (
 	"bufio"
 	"cmp"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"io"
@@ -44,12 +43,6 @@ func (s *Spool) Add(w Write) error {
 	return nil
 }
 
-// spooled precedes each value in the file, so that a merge holds no values.
-type spooled struct {
-	Write Write
-	Size  int
-}
-
 func (s *Spool) spill() (err error) {
 	if s.file == nil {
 		if s.file, err = os.CreateTemp("", "cairn-plan-"); err != nil {
@@ -59,14 +52,8 @@ func (s *Spool) spill() (err error) {
 	}
 	slices.SortStableFunc(s.tail, s.Order)
 	out := bufio.NewWriterSize(s.file, 64<<10)
-	encoder := gob.NewEncoder(out)
 	for _, w := range s.tail {
-		head := spooled{w, len(w.Value)}
-		head.Write.Value = ""
-		if err := encoder.Encode(head); err != nil {
-			return err
-		}
-		_, _ = out.WriteString(w.Value) // Flush has the error
+		writeSpooled(out, w)
 	}
 	if err := out.Flush(); err != nil {
 		return err
@@ -97,39 +84,38 @@ func (s *Spool) Each(fn func(Write) error) error {
 	return nil
 }
 
-// sortedRun reads one run. The decoder does not read ahead, because its input has a buffer.
+// sortedRun reads one run. It has the next write without its value, so a merge holds no values.
 type sortedRun struct {
-	start   int64
-	in      *bufio.Reader
-	decoder *gob.Decoder
-	head    spooled
+	start     int64
+	in        *bufio.Reader
+	head      Write
+	valueSize int64
 }
 
 func (s *Spool) merge(fn func(Write) error) error {
 	var runs []*sortedRun // the one with the next write comes last
-	advance := func(r *sortedRun) error {
-		r.head = spooled{}
-		if err := r.decoder.Decode(&r.head); errors.Is(err, io.EOF) {
+	advance := func(r *sortedRun) (err error) {
+		if r.head, r.valueSize, err = readSpooled(r.in); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err
 		}
 		runs = slices.Insert(runs, sort.Search(len(runs), func(i int) bool {
 			o := runs[i]
-			return cmp.Or(s.Order(o.head.Write, r.head.Write), cmp.Compare(o.start, r.start)) < 0
+			return cmp.Or(s.Order(o.head, r.head), cmp.Compare(o.start, r.start)) < 0
 		}), r)
 		return nil
 	}
 	start, err := int64(0), s.spill()
 	for _, end := range s.ends {
 		in := bufio.NewReader(io.NewSectionReader(s.file, start, end-start))
-		err = cmp.Or(err, advance(&sortedRun{start: start, in: in, decoder: gob.NewDecoder(in)}))
+		err = cmp.Or(err, advance(&sortedRun{start: start, in: in}))
 		start = end
 	}
 	for len(runs) > 0 && err == nil {
 		r := runs[len(runs)-1]
 		runs = runs[:len(runs)-1]
-		w, value := r.head.Write, make([]byte, r.head.Size)
+		w, value := r.head, make([]byte, r.valueSize)
 		if _, err = io.ReadFull(r.in, value); err == nil {
 			w.Value = string(value)
 			err = cmp.Or(fn(w), advance(r))
