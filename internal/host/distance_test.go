@@ -10,7 +10,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -148,10 +147,6 @@ func (o silentAt) Renew(
 	}
 	<-ctx.Done()
 	return nil, ctx.Err()
-}
-
-func askThrough(t *testing.T, h *Host, others Others) {
-	require.NoError(t, h.inRound(t.Context(), func(*replica.Replica) { h.cfg.Others = others }))
 }
 
 func TestARenewalDoesNotWaitForTheOldLeader(t *testing.T) {

@@ -62,7 +62,7 @@ func (l *lan) scans(h *Host) *slowScans { return &l.rigs[uint64(h.MemberID())].s
 func withData(t *testing.T, f func(t *testing.T, l *lan, hs []*Host)) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
 		for _, h := range hs {
-			h.cfg.Others = lanOthers{l}
+			askThrough(t, h, lanOthers{l})
 		}
 		putKey(t, hs[0], "k")
 		time.Sleep(5 * time.Second) // the leader can now learn and set the version

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -189,6 +190,13 @@ func inCluster(t *testing.T, names string, f func(t *testing.T, l *lan, hs []*Ho
 		})
 		f(t, l, hs)
 	})
+}
+
+// askThrough gives a running member its way to ask the others. It first waits for the questions
+// that are under way, because each one reads that field in a goroutine of its own.
+func askThrough(t *testing.T, h *Host, others Others) {
+	synctest.Wait()
+	require.NoError(t, h.inRound(t.Context(), func(*replica.Replica) { h.cfg.Others = others }))
 }
 
 // holdApplier keeps a member from applying entries until the function it returns is called.

@@ -309,7 +309,7 @@ func (otherHashes) Version(context.Context, string) (server, cluster string, err
 func TestNobodyIsCorruptWhereNoKeyLives(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
 		h := hs[1]
-		h.cfg.Others = otherHashes{}
+		askThrough(t, h, otherHashes{})
 		putKey(t, hs[0], "k")
 		propose(t, hs[0], wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("k")})
 		time.Sleep(time.Second)
