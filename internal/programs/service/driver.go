@@ -68,7 +68,11 @@ func (d *driver) close() {
 	d.workers.Wait()
 }
 
+// say is silent after close, which makes all calls fail that still run.
 func (d *driver) say(format string, args ...any) {
+	if d.ctx.Err() != nil {
+		return
+	}
 	d.Say(*d.address.Load(), fmt.Sprintf(format, args...))
 }
 
