@@ -64,11 +64,9 @@ func FreeAddr(t testing.TB) string {
 // system may be too old for the keys of today.
 func Age(t testing.TB) string {
 	t.Helper()
-	root, err := program.Root()
-	require.NoError(t, err)
 	dir := t.TempDir()
 	for _, name := range []string{"age", "age-keygen"} {
-		path, err := Link(root, "filippo.io/age/cmd/"+name, "CGO_ENABLED=0")
+		path, err := program.Tool("filippo.io/age/cmd/" + name)
 		require.NoError(t, err)
 		require.NoError(t, os.Symlink(path, filepath.Join(dir, name)))
 	}

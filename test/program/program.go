@@ -32,6 +32,10 @@ func Client() (string, error) {
 	return Link(root, "./cmd/cairn-client", "CGO_ENABLED=0")
 }
 
+// Tool returns the path of a program of a library, in the version that the test's module requires.
+// It needs no Root: the tests of a released manual run without the source of cairn's program.
+func Tool(pkg string) (string, error) { return Link(startDir, pkg, "CGO_ENABLED=0") }
+
 // startDir is read before a test can change the working directory.
 var startDir, _ = os.Getwd()
 
