@@ -120,8 +120,9 @@ func TestAHangupStopsAProgramOnlyWithoutNohup(t *testing.T) {
 	s := sceneWithSettings(t)
 	for _, line := range []string{"run --env config --watch", "lock job"} {
 		start := func(nohup, script string) (*command, *os.File) {
-			cmd := exec.Command("sh", "-c", nohup+`exec "$0" `+line+` --stop-timeout 2s -- `+script,
-				process.Binary)
+			// The test itself may run under nohup.
+			cmd := exec.Command("env", "--default-signal=HUP", "sh", "-c",
+				nohup+`exec "$0" `+line+` --stop-timeout 2s -- `+script, process.Binary)
 			keyboard, tty := openTerminal(t)
 			cmd.Env = append(os.Environ(), "ETCDCTL_ENDPOINTS="+s.member.Client,
 				"XDG_STATE_HOME="+s.dir)
