@@ -13,11 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
-	"github.com/cairn-kv/cairn/test/release"
 )
 
-// These are the last releases with the protocol levels 2 and 3.
-const level2Release, level3Release = "0.3.0", "0.4.0"
+// These are the last releases with the protocol levels 2, 3 and 4.
+const level2Release, level3Release, level4Release = "0.3.0", "0.4.0", "0.11.0"
 
 // report returns the output of a command whose exit code tells the state of the cluster.
 func report(m *process.Member, args ...string) string {
@@ -90,7 +89,7 @@ func TestRollback(t *testing.T) {
 }
 
 func TestANewFormatWaitsForTheFinish(t *testing.T) {
-	for _, version := range []string{level2Release, level3Release, release.Previous} {
+	for _, version := range []string{level2Release, level3Release, level4Release} {
 		t.Run(version, func(t *testing.T) { fromRelease(t, version, raiseFormat) })
 	}
 }
