@@ -56,3 +56,7 @@ for line in Path("plan").read_text().splitlines():
             say(str(len(b"x" * (1 << 30))))
         case _:
             sys.exit(f"unknown step: {step}")
+
+# Python removes its handlers while it exits, and a stop of a whole cgroup brings two signals.
+if callable(signal.getsignal(signal.SIGTERM)):
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
