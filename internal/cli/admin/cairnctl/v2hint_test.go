@@ -96,6 +96,30 @@ func TestACommandThatFindsNothingSaysThatV2HasTheKey(t *testing.T) {
 	}
 }
 
+// migrate-v2 leaves each key in both APIs.
+func TestAFailedConditionOnAKeyOfBothAPIsIsNoMissingKey(t *testing.T) {
+	m := clitest.Start(t, AddCommands)
+	putV2(m, "app/db")
+	m.Put(0, "app/db", "2")
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet,
+		"http://"+m.Endpoints()[0]+"/kv/app/db", nil)
+	require.NoError(t, err)
+	r.Close = true
+	r.Header.Set("If-Match", `"1"`)
+	resp, err := http.DefaultClient.Do(r)
+	require.NoError(t, err)
+	require.NoError(t, resp.Body.Close())
+	require.Equal(t, http.StatusPreconditionFailed, resp.StatusCode)
+}
+
+func TestAnUndoThatFindsUnchangedKeysSaysNothingOfV2(t *testing.T) {
+	m := clitest.Start(t, AddCommands)
+	putV2(m, "app/db")
+	at := m.Put(0, "app/db", "2")
+	m.Put(0, "other", "")
+	require.NotContains(t, m.OK("undo app/ --at "+at), "v2 API")
+}
+
 func TestOnlyRootOfV3LearnsOfAKeyOfV2(t *testing.T) {
 	m := clitest.Start(t, AddCommands)
 	putV2(m, "app/db")
