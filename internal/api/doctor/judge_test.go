@@ -96,6 +96,10 @@ func TestFindings(t *testing.T) {
 		{"open peer port", func(v []survey.Visit) {
 			v[1].Report.PeerRisks = []string{"whoever reaches it"}
 		}, "member b (2): whoever reaches it", false},
+		{"open peer port beside an etcd, without users", func(v []survey.Visit) {
+			v[1].Report.PeerRisks = []string{"whoever reaches it"}
+			v[1].Report.PeerPort = survey.PeerPortOpen
+		}, "member b (2): whoever reaches it", false},
 		{"open peer port beside users", func(v []survey.Visit) {
 			v[1].Report.PeerRisks = []string{"whoever reaches it"}
 			v[1].Report.PeerPort = survey.PeerPortBypassesUsers

@@ -75,3 +75,10 @@ func TestWhatHasFailedComesBeforeWhatIsSlow(t *testing.T) {
 	require.Equal(t, []string{"slow-disk", "upgrade-unfinished", "job-failed", "uneasy-disk",
 		"far-member"}, codes)
 }
+
+func TestTasksThatHaveFailedComeBeforeThoseThatWait(t *testing.T) {
+	waiting, failed := problemFindings[overview.TasksOld], problemFindings[overview.TasksSetAside]
+	disk := Finding{Code: "uneasy-disk"}
+	require.Equal(t, []Finding{failed, disk, waiting},
+		WithClients([]Finding{disk}, []Finding{waiting, failed}))
+}
