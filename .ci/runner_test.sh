@@ -185,6 +185,9 @@ runs 1 '3 x' reads
 prints 'guide.md: No such file'
 runs 1 '' page
 runs 0 "$everything"
+mkdir docs
+touch docs/pages_test.go # only the ending makes a page, and not the folder
+runs 0 "$everything"
 commit
 
 # A tool that a step installs is an input of that step.
