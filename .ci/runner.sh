@@ -9,7 +9,7 @@ shopt -s inherit_errexit
 logs=bin/ci
 declare -a steps=() rows=()
 declare -A suite_of=() lane_of=() budget_of=() command_of=() parts_of=() seed_of=() running=()
-declare -A lacks_pages=()
+declare -A lacks_pages=() step_of=()
 failed=0 unfinished=0 fresh='' deadline='' stream='' work='' current_suite='' total_budget=-
 given_seed=${SEED:-}
 
@@ -40,6 +40,7 @@ part() {
 	[ $# -gt 1 ] || die "the part $1 needs a name and a command"
 	declare_name "$1" "${lane_of[$step]}" "${budget_of[$step]}" "${@:2}"
 	parts_of[$step]+=" $1"
+	step_of[$1]=$step
 }
 
 declare_name() { # NAME LANE SECONDS [COMMAND...]
@@ -220,14 +221,15 @@ finish() {
 
 # keep_failure ID saves the log of a step where no later pass replaces it, and sets $result.
 keep_failure() {
-	local kept=$logs/$1.failed repeat=".ci/run ${1%%.*}"
+	local name=${1%%.*} kept=$logs/$1.failed repeat=".ci/run ${1%%.*}"
 	if [ -n "${seed_of[$1]:-}" ]; then
 		mkdir -p "$logs/findings"
 		kept=$logs/findings/$1.log
 		repeat="SEED=${seed_of[$1]} $repeat"
 	fi
 	{ echo "At commit ${commit:0:12}: $repeat" && cat "$logs/$1.log"; } >"$kept"
-	store_failure "${1%%.*}" "$kept"
+	store_failure "$name" "$kept"
+	[ -z "${step_of[$name]:-}" ] || store_failure "${step_of[$name]}" "$kept"
 	result="FAILED: see $kept. To repeat: $repeat"
 }
 

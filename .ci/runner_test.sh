@@ -49,6 +49,7 @@ suite release 3
 step large real 1 built large
 suite nightly 12
 step first real 1 at_night first
+part rest eval '[ "${FAIL:-}" != rest ]'
 step second real 10 at_night second
 suite search
 [ -z "${SEARCH:-}" ] || step finds real 1 finds
@@ -251,6 +252,15 @@ runs 0 '' nightly-results
 prints "^first +passed with another program $tested"
 XDG_CACHE_HOME=$dir/machine runs 0 '' nightly-results
 prints '^first +not run$'
+
+# A failure of a part ends the pass of its step. Only the whole step can pass again.
+runs 0 first first
+FAIL=rest runs 1 '' rest
+runs 0 '' rest
+runs 1 '' nightly-results
+prints '^first +FAILED with this program'
+runs 0 first first
+prints '^first .*passed, but has failed before'
 
 # A failure holds until the step passes again: also with a new program, and when its log has expired.
 FAIL=first runs 1 first first
