@@ -96,6 +96,23 @@ func TestACommandThatFindsNothingSaysThatV2HasTheKey(t *testing.T) {
 	}
 }
 
+// The cause of the empty result is the revision or the compaction, and no migration helps.
+func TestNoHintOfV2ForTheMissingPastOfAKeyOfV3(t *testing.T) {
+	m := clitest.Start(t, AddCommands)
+	putV2(m, "app/db")
+	putV2(m, "ap")
+	m.Put(0, "app/db", "2")
+	require.NotContains(t, m.OK("get app/db --rev 1"), v2Hint)
+	m.Put(0, "other", "")
+	m.OK("compaction --physical " + strings.TrimPrefix(m.Put(0, "other", ""), "rev:"))
+	for line, code := range map[string]int{"history app/db": 0, "history app --prefix": 0,
+		"undo app/": 1} {
+		_, stderr := m.Run(code, "", line)
+		require.NotContains(t, stderr, v2Hint, line)
+	}
+	require.True(t, hinted(m, "", "ap"), "app/db is not below ap")
+}
+
 // migrate-v2 leaves each key in both APIs.
 func TestAFailedConditionOnAKeyOfBothAPIsIsNoMissingKey(t *testing.T) {
 	m := clitest.Start(t, AddCommands)
