@@ -13,7 +13,7 @@ const module = "github.com/cairn-kv/cairn"
 
 // Version is the number of this source. Between releases, it is the next number with "-dev".
 // "make release" changes it.
-const Version = "0.12.0-dev"
+const Version = "0.12.0"
 
 // Previous is the release before Version, and the oldest one beside which a member runs. "make
 // release" changes it.
