@@ -35,6 +35,7 @@ var All = []Release{
 	{"0.9.0", "f44c3703"},
 	{"0.10.0", "4a74fb52"},
 	{"0.11.0", "55688b96"},
+	{"0.12.0", "3feffd64"},
 }
 
 // Previous is the version of the last release in All. A member runs only beside that one.

@@ -3,6 +3,6 @@ name: cairn
 description: A distributed key-value store for every etcd client. The values follow Bitnami's chart of etcd.
 type: application
 # "make release" sets both versions. Between releases, "make dist" adds the commit.
-version: 0.12.0
-appVersion: v0.12.0
+version: 0.13.0-dev
+appVersion: v0.13.0-dev
 keywords: [etcd, key-value store, service discovery]

@@ -13,11 +13,11 @@ const module = "github.com/cairn-kv/cairn"
 
 // Version is the number of this source. Between releases, it is the next number with "-dev".
 // "make release" changes it.
-const Version = "0.12.0"
+const Version = "0.13.0-dev"
 
 // Previous is the release before Version, and the oldest one beside which a member runs. "make
 // release" changes it.
-const Previous = "0.11.0"
+const Previous = "0.12.0"
 
 // Info names a version of cairn. Empty fields are unknown.
 type Info struct {
