@@ -25,11 +25,7 @@ const manualSteps = "^TestCommands|AsPrinted$"
 type manualAmendment struct{ file, old, new string }
 
 // manualAmendments are for the manual of the newest release, by its version.
-var manualAmendments = map[string][]manualAmendment{"0.11.0": {
-	// The table of services is for people, and has lost the columns of the lease.
-	{"guide/service.md", "LEASE             TIME LEFT   RENEWED BY       ", ""},
-	{"guide/frameworks.md", "LEASE             TIME LEFT       RENEWED BY       ", ""},
-}}
+var manualAmendments = map[string][]manualAmendment{}
 
 // Each release has the tests that follow its manual. They run here with today's program.
 func TestStepsOfEarlierManuals(t *testing.T) {
