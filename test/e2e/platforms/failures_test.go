@@ -4,7 +4,6 @@ package platforms
 
 import (
 	"bytes"
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -129,10 +128,14 @@ func TestAFullDisk(t *testing.T) {
 	m.Start()
 	c := m.Connect()
 	written := 0
-	put := func() error {
+	random := rand.NewChaCha8([32]byte{})
+	noise := func() string {
 		value := make([]byte, 1<<20)
-		_, _ = rand.NewChaCha8([32]byte{byte(written)}).Read(value) // it must not compress
-		_, err := c.Put(testtime.Context(t), fmt.Sprint("large/", written), string(value))
+		_, _ = random.Read(value) // it must not compress
+		return string(value)
+	}
+	put := func() error {
+		_, err := c.Put(testtime.Context(t), fmt.Sprint("large/", written), noise())
 		if err == nil {
 			written++
 		}
@@ -142,12 +145,14 @@ func TestAFullDisk(t *testing.T) {
 
 	ballast := filepath.Join(*smallDisk, "ballast")
 	fill(t, ballast)
-	// The write that meets the full disk waits for space, and may time out.
-	testtime.Until(t, "a refused write", func() bool {
+	// The member may have measured the disk already, and then refuses each put. It still takes a
+	// deletion, which meets the full disk, waits for space, and may time out.
+	testtime.Until(t, "a write that meets the full disk", func() bool {
 		m.Alive()
-		return errors.Is(put(), rpctypes.ErrNoSpace)
+		_, _ = c.Delete(testtime.Context(t), noise())
+		return strings.Contains(m.Printed(), "the member waits for space")
 	})
-	require.Contains(t, m.Printed(), "the member waits for space")
+	require.ErrorIs(t, put(), rpctypes.ErrNoSpace)
 	_, err := c.Get(testtime.Context(t), "large/0", clientv3.WithSerializable())
 	require.NoError(t, err, m.LogTail())
 
